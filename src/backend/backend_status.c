@@ -109,6 +109,8 @@ void backend_status_json(void *arg, struct buffer *to)
 	readiness_json(&now, to);
 	json_key_bool(to, "draining", role_is_draining(b->role));
 	json_key_u64(to, "writers", config_number(b->cfg, "writers"));
+	if (!acl_has_delete_right(b->cfg))
+		json_key_bool(to, "lacks_deleteright", true);
 	partitions_json(b, d, to);
 	if (d != NULL) {
 		json_key(to, "problems");

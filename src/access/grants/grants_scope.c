@@ -47,7 +47,7 @@ static void add_domain_prefix(const struct names *n, struct buffer *to)
 	to->n = n->virt && start + length <= to->n ? start + length : start;
 }
 
-/* Users see no mailboxes of other domains. */
+/* Without `crossdomains`, users see no mailboxes of other domains. */
 void grants_scope_add_granted(struct grants_scope *scope, struct bytes grantee)
 {
 	struct buffer stem = { 0 };
@@ -57,7 +57,8 @@ void grants_scope_add_granted(struct grants_scope *scope, struct bytes grantee)
 	buffer_add(&stem, grantee);
 	buffer_add_u8(&stem, '\t');
 	skip = stem.n;
-	add_domain_prefix(scope->names, &stem);
+	if (!names_cross_domains(scope->names))
+		add_domain_prefix(scope->names, &stem);
 	add_range(scope, &stem, stem.n, skip);
 	buffer_fini(&stem);
 }

@@ -168,7 +168,7 @@ static void note_rights(struct store_view *v, struct user_plan *p, mailbox_id_t 
 {
 	struct buffer letters = { 0 };
 
-	acl_rights_write(&letters, rights, false);
+	acl_rights_write(&letters, rights);
 	note.value = buffer_bytes(&letters);
 	if (rights != 0)
 		plan_missing_note(v, p, mailbox, note);
@@ -285,7 +285,7 @@ static void add_noted_rights(const struct remains_return *r, mailbox_id_t mailbo
 	struct bytes letters;
 
 	if (store_view_attribute(r->view, mailbox, &of, &letters, NULL) != STORE_OK ||
-	    !acl_rights_parse(letters, &rights) || (rights & ~present) == 0)
+	    !acl_rights_parse(NULL, letters, &rights) || (rights & ~present) == 0)
 		return;
 	acl_set_for(&changed, buffer_bytes(acl), r->backend->cfg, who, rights | present);
 	buffer_fini(acl);

@@ -2,7 +2,7 @@
  * worded here, and an operator's fault is logged here and told to the client as [SERVERBUG] without its text. */
 #include "answer.h"
 
-#include "imap_writer.h"
+#include "imap_refusal.h"
 #include "limit.h"
 #include "log.h"
 
@@ -14,7 +14,7 @@ static enum cmd_step set(struct command *cmd, enum answer_status status, const c
 	buffer_clear(&cmd->text);
 	if (code != NULL)
 		buffer_add_str(&cmd->code, code);
-	imap_write_text(&cmd->text, text);
+	imap_write_refusal(&cmd->text, buffer_bytes(&cmd->code), text);
 	return CMD_DONE;
 }
 

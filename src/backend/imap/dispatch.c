@@ -20,6 +20,7 @@ static cmd_fn *const handlers[IMAP_VERB_COUNT] = {
 	[IMAP_EXPUNGE] = cmd_expunge,
 	[IMAP_FETCH] = cmd_fetch,
 	[IMAP_GENURLAUTH] = cmd_genurlauth,
+	[IMAP_DUMP] = cmd_dump,
 	[IMAP_RECONSTRUCT] = cmd_reconstruct,
 	[IMAP_GETACL] = cmd_getacl,
 	[IMAP_GETANNOTATION] = cmd_getmetadata,

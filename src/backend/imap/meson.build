@@ -2,6 +2,7 @@ layer_sources += files(
   'annotation.c',
   'answer.c',
   'context.c',
+  'cyrus_rules.c',
   'dispatch.c',
   'fetch_answer.c',
   'fetch_news.c',

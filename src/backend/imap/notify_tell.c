@@ -200,12 +200,9 @@ static void tell_entries(struct notify_mailbox *b, struct store_view *v, const s
 static void tell_parent(struct notify *n, struct store_view *v, struct bytes internal, struct buffer *to)
 {
 	struct session *s = n->session;
-	struct bytes parent = bytes_sub(internal, 0, bytes_rfind(internal, '.'));
+	const struct bytes parent = names_shown_parent(&s->user.names, internal);
 
-	if (parent.n == internal.n ||
-	    (s->user.names.alt && !s->identity.is_admin && names_is_inbox(&s->user.names, parent, s->user.names.user)))
-		return;
-	if ((notify_events_of(n, parent) & NOTIFY_MAILBOX_NAME) != 0)
+	if (parent.n > 0 && (notify_events_of(n, parent) & NOTIFY_MAILBOX_NAME) != 0)
 		notify_write_list(s, v, parent, NULL, NULL, to);
 }
 

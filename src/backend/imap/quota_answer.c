@@ -6,8 +6,6 @@
 #include "mail_quota.h"
 #include "quota.h"
 
-static const char *const resources[QUOTA_RESOURCES] = { "STORAGE", "MESSAGE", "MAILBOX" };
-
 void quota_answer_write(struct session *s, const struct quota *q, struct buffer *to)
 {
 	struct buffer name = { 0 };
@@ -17,11 +15,11 @@ void quota_answer_write(struct session *s, const struct quota *q, struct buffer 
 	buffer_add_str(to, "* QUOTA ");
 	imap_write_mailbox(to, buffer_bytes(&name), s->user.names.is_utf8);
 	buffer_add_str(to, " (");
-	for (unsigned r = 0; r < QUOTA_RESOURCES; r++) {
+	for (unsigned r = 0; r < QUOTA_ALL_RESOURCES; r++) {
 		if (!q->limits.is_limited[r])
 			continue;
-		buffer_addf(to, "%s%s %llu %llu", has ? " " : "", resources[r], (unsigned long long)quota_used(q, r),
-		            (unsigned long long)q->limits.limit[r]);
+		buffer_addf(to, "%s%s %llu %llu", has ? " " : "", quota_resource_names[r],
+		            (unsigned long long)quota_used(q, r), (unsigned long long)q->limits.limit[r]);
 		has = true;
 	}
 	buffer_add_str(to, ")\r\n");

@@ -92,6 +92,15 @@ static void print_converted_line(const struct config_line *line, const char *bef
 		(void)printf("%s%s\n", l.verdict == CONFIG_COMMENT && l.name == NULL ? "" : "#", l.text);
 }
 
+/* Cyrus does these things without being asked. */
+static void print_cyrus_defaults(const struct config *c)
+{
+	if (!config_is_set(c, "deleteright"))
+		(void)printf("# Cyrus's default: the right d does not allow deleting a mailbox\ndeleteright: c\n");
+	if (!config_is_set(c, "cyrus_behaviour"))
+		(void)printf("# Create, delete and list mailboxes as Cyrus does\ncyrus_behaviour: yes\n");
+}
+
 const struct cli_daemon *config_find_role(const struct cli_daemon *roles, const char *name)
 {
 	while (roles->name != NULL && strcmp(roles->name, name) != 0)
@@ -157,6 +166,8 @@ static int show_config_file(const char *path, const struct cli_daemon *roles, co
 			print_line_notice(l);
 		before = l->text;
 	}
+	if (converts)
+		print_cyrus_defaults(c);
 	if (fflush(stdout) != 0 || ferror(stdout)) {
 		(void)fault_errno(&why, FAULT_OPERATOR, errno, "cannot write to standard output");
 		config_free(&c);
@@ -260,7 +271,7 @@ const struct cli_command roost_config_convert = {
 	.name = "config convert",
 	.summary = "Translate a Cyrus imapd.conf to Roost's keys",
 	.operands = "FILE",
-	.description = "Prints FILE with Roost's keys on standard output. The output includes the passwords in the "
+	.description = "Prints FILE with Roost's keys on standard output, and adds `deleteright` and `cyrus_behaviour`. The output includes the passwords in the "
 	               "file. Problems are printed on standard error, and the exit status is 1 if there are any.",
 	.example = "(umask 077; roost config convert /etc/imapd.conf > backend.conf)",
 	.options = OPTIONS(

@@ -7,10 +7,9 @@
 #include "imap_admin.h"
 #include "imap_writer.h"
 #include "names.h"
+#include "quota.h"
 #include "quota_size.h"
 #include "words.h"
-
-static const char *const resource_names[QUOTA_RESOURCES] = { "STORAGE", "MESSAGE", "MAILBOX" };
 
 struct quota_master {
 	struct imap_client *client; /* NULL: it has failed, with FAILURE */
@@ -20,7 +19,7 @@ struct quota_master {
 
 void quota_figures_clear(struct quota_figures *f)
 {
-	for (size_t i = 0; i < QUOTA_RESOURCES; i++)
+	for (size_t i = 0; i < QUOTA_ALL_RESOURCES; i++)
 		f->used[i] = f->limit[i] = QUOTA_NONE;
 }
 
@@ -69,8 +68,8 @@ static void read_figures(void *arg, struct bytes line)
 		return;
 	list = bytes_sub(list, 0, bytes_find(list, ')'));
 	while (words_next(&list, &resource) && words_next(&list, &used) && words_next(&list, &limit)) {
-		for (size_t i = 0; i < QUOTA_RESOURCES; i++) {
-			if (bytes_equal_str(resource, resource_names[i])) {
+		for (size_t i = 0; i < QUOTA_ALL_RESOURCES; i++) {
+			if (bytes_equal_str(resource, quota_resource_names[i])) {
 				(void)bytes_to_u64(used, UINT64_MAX, &f->used[i]);
 				(void)bytes_to_u64(limit, UINT64_MAX, &f->limit[i]);
 			}
@@ -122,9 +121,9 @@ bool quota_remote_set(struct quota_remote *r, struct bytes server, struct bytes 
 	struct bytes limits;
 	bool ok;
 
-	for (size_t i = 0; i < QUOTA_RESOURCES; i++) {
+	for (size_t i = 0; i < QUOTA_ALL_RESOURCES; i++) {
 		if (f->limit[i] != QUOTA_NONE)
-			buffer_addf(&list, "%s%s %llu", list.n > 0 ? " " : "", resource_names[i],
+			buffer_addf(&list, "%s%s %llu", list.n > 0 ? " " : "", quota_resource_names[i],
 			            (unsigned long long)f->limit[i]);
 	}
 	limits = buffer_bytes(&list);

@@ -8,7 +8,7 @@
 
 /* STORAGE is in KiB. Both figures are QUOTA_NONE for a resource without a limit. */
 struct quota_figures {
-	uint64_t used[QUOTA_RESOURCES], limit[QUOTA_RESOURCES];
+	uint64_t used[QUOTA_ALL_RESOURCES], limit[QUOTA_ALL_RESOURCES];
 };
 void quota_figures_clear(struct quota_figures *f);
 

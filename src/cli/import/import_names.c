@@ -61,12 +61,13 @@ static bool clean_levels(const struct import_user *u, const struct import_folder
 /* Not so "Other Users", a second INBOX, or the folder in which a push carries Sieve scripts. */
 static bool is_usable_name(struct import_user *u, const char *internal)
 {
+	const char *levels = internal + strlen(u->inbox) + 1;
 	struct buffer back = { 0 };
 	bool ok = names_to_internal(&u->names, bytes_of(import_names_external(u, internal, false)), &back, NULL) &&
 	          bytes_equal_str(buffer_bytes(&back), internal);
 
 	buffer_fini(&back);
-	return ok && strcmp(internal + strlen(u->inbox), ".#sieve") != 0;
+	return ok && strcmp(levels, "#sieve") != 0 && !(u->names.alt && names_need_alt_prefix(bytes_of(levels), '.'));
 }
 
 /* Replace the content of TO by the internal form of LEVELS. False: they end within a character. */

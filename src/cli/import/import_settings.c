@@ -63,15 +63,14 @@ static void take_source_rights(void *arg, uint64_t number, const struct imap_val
 	(void)number;
 	for (; v != NULL && v->next != NULL; v = v->next->next) {
 		const char *who = map_identifier(w->user, v->text);
-		/* Read as an entry, so that c and d add nothing to the rights that they stand beside. */
-		acl_rights_t rights = acl_get(bytes_of(arena_printf(a, "x\t%.*s\t", BYTES_FMT(v->next->text))),
-		                              BYTES_LIT("x"));
+		const acl_rights_t rights = acl_rights_foreign(NULL, v->next->text,
+		                                               bytes_starts(v->text, BYTES_LIT("-")));
 		struct buffer letters = { 0 };
 
 		if (who == NULL || rights == 0)
 			continue;
 		who = quote_setting(a, bytes_of(who));
-		acl_rights_write(&letters, rights, false);
+		acl_rights_write(&letters, rights);
 		wish_for(w, arena_printf(a, "SETACL %s %s %.*s", w->folder, who, BYTES_FMT(buffer_bytes(&letters))),
 		         arena_printf(a, "DELETEACL %s %s", w->folder, who));
 		buffer_fini(&letters);

@@ -230,16 +230,13 @@ static bool read_inventory_messages(struct inventory_reader *r, struct fault *wh
 /* ---- folders ---- */
 
 /* The letters c and d only stand for others (RFC 4314 section 2.1.1). */
-static void add_inventory_rights(struct buffer *fields, struct bytes who, struct bytes letters)
+static void add_inventory_rights(struct inventory_reader *r, struct bytes who, struct bytes letters)
 {
 	struct buffer sorted = { 0 };
 
-	for (const char *c = "lrswipkxtean0123456789"; *c != '\0'; c++) {
-		if (bytes_find(letters, (uint8_t)*c) < letters.n)
-			buffer_add_u8(&sorted, (uint8_t)*c);
-	}
+	acl_rights_write(&sorted, acl_rights_foreign(r->names.config, letters, bytes_starts(who, BYTES_LIT("-"))));
 	if (sorted.n > 0)
-		inventory_field(fields, "rights of ", who, buffer_bytes(&sorted));
+		inventory_field(&r->fields, "rights of ", who, buffer_bytes(&sorted));
 	buffer_fini(&sorted);
 }
 
@@ -273,7 +270,7 @@ static void note_inventory_setting(void *arg, uint64_t number, const struct imap
 		add_inventory_quota(r, word->next);
 	} else if (imap_value_is(word, "ACL")) {
 		for (; v != NULL; v = imap_value_after(v, 2))
-			add_inventory_rights(&r->fields, v->text, imap_value_text(v->next));
+			add_inventory_rights(r, v->text, imap_value_text(v->next));
 	} else if (metadata_has_wildcard(r->folder->external) &&
 	           !bytes_equal(imap_value_text(word->next), r->folder->external)) {
 		/* The name was taken for a pattern, and this response is about another folder. */

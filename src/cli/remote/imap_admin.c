@@ -108,9 +108,13 @@ static struct imap_client *new_client_of_login_process(const struct config *conf
 
 struct imap_client *imap_admin_new(const struct config *config, const struct services *at, struct fault *why)
 {
-	if (at->frontend != NULL && is_login_process(config))
-		return new_client_of_login_process(config);
-	return new_admin_client(config, at, patience_ms, why);
+	struct imap_client *c = at->frontend != NULL && is_login_process(config)
+	                                ? new_client_of_login_process(config)
+	                                : new_admin_client(config, at, patience_ms, why);
+
+	if (c != NULL)
+		c->before_folder_change = "ENABLE XSTANDARD";
+	return c;
 }
 
 struct imap_client *imap_admin_open(const struct config *config, const struct services *at, struct names *names,

@@ -14,18 +14,6 @@ struct identifiers {
 	size_t equal;         /* how many have the same rights in both */
 };
 
-/* Whether LETTERS, from a response to GETACL, are the rights of WHO in ACL. */
-static bool has_same_rights(struct bytes acl, struct bytes who, struct bytes letters)
-{
-	struct buffer own = { 0 };
-	bool is_same;
-
-	acl_rights_write(&own, acl_get(acl, who), true);
-	is_same = bytes_equal(buffer_bytes(&own), letters);
-	buffer_fini(&own);
-	return is_same;
-}
-
 /* "* ACL name identifier rights identifier rights" */
 static void take_acl(void *arg, const struct imap_value *word)
 {
@@ -34,7 +22,7 @@ static void take_acl(void *arg, const struct imap_value *word)
 	if (!imap_value_is(word, "ACL"))
 		return;
 	for (const struct imap_value *v = imap_value_after(word, 2); v != NULL && v->next != NULL; v = v->next->next) {
-		i->equal += has_same_rights(i->acl, v->text, v->next->text);
+		i->equal += acl_get(i->acl, v->text) == acl_rights_stored(NULL, v->next->text);
 		if (acl_get(i->acl, v->text) == 0) {
 			buffer_add(&i->others, v->text);
 			buffer_add_u8(&i->others, '\0');
@@ -62,14 +50,14 @@ static bool grant_rights(struct restoring *r, const struct mailbox *box, struct 
 		struct bytes rest = box->acl, who;
 		acl_rights_t rights;
 
-		while (ok && acl_next(&rest, &who, &rights)) {
+		while (ok && acl_next_with(r->id.config, &rest, &who, &rights)) {
 			if (bytes_starts(who, BYTES_LIT("-")) != (pass == 0))
 				continue;
 			restore_begin(r, "SETACL");
 			buffer_add_u8(&r->command, ' ');
 			imap_write_string(&r->command, who, true);
 			buffer_add_u8(&r->command, ' ');
-			acl_rights_write(&r->command, rights, false);
+			acl_rights_write(&r->command, rights);
 			ok = restore_send(r, NULL, NULL, why) || skip_unknown_group(r, box, who);
 		}
 	}

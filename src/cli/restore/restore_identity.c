@@ -431,7 +431,7 @@ bool restore_identity_acl(struct restore_identity *id, struct bytes acl, struct 
 	bool ok = true;
 
 	buffer_add(&out, bytes_sub(acl, 0, acl.n - acl_entries(acl).n));
-	while (ok && acl_next(&rest, &who, &rights)) {
+	while (ok && acl_next_with(id->config, &rest, &who, &rights)) {
 		const bool is_negative = bytes_starts(who, BYTES_LIT("-"));
 		struct buffer more = { 0 };
 

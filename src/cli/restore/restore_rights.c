@@ -40,7 +40,7 @@ static bool add_rights(struct restoring *r, const char *sign, acl_rights_t right
 	imap_write_string(&r->command, bytes_of(arena_printf(&r->id.arena, "%s%.*s", sign, BYTES_FMT(r->id.to_owner))),
 	                  true);
 	buffer_add_str(&r->command, " +");
-	acl_rights_write(&r->command, rights, false);
+	acl_rights_write(&r->command, rights);
 	return restore_send(r, NULL, NULL, why);
 }
 

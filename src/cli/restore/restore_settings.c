@@ -1,7 +1,9 @@
 /* restore_settings.c - scripts and quotas are set by the administrator, and subscriptions in the user's name. */
 
 #include "hidden_names.h"
+#include "quota.h"
 #include "restore_private.h"
+#include "view_quotas.h"
 #include "view_scripts.h"
 
 bool restore_scripts(struct restoring *r, struct fault *why)
@@ -36,11 +38,10 @@ bool restore_scripts(struct restoring *r, struct fault *why)
 
 static bool restore_quota(struct restoring *r, struct bytes old_name, struct fault *why)
 {
-	static const char *const resources[QUOTA_RESOURCES] = { "STORAGE", "MESSAGE", "MAILBOX" };
 	struct buffer limits = { 0 };
 	const char *space = "";
 	struct quota q;
-	const enum store_result result = store_view_quota(r->v, old_name, &q, why);
+	const enum store_result result = store_view_complete_quota(r->v, old_name, &q, why);
 	struct bytes root;
 	bool ok;
 
@@ -51,10 +52,11 @@ static bool restore_quota(struct restoring *r, struct bytes old_name, struct fau
 	if (restore_send_for(r->to, &r->names, "GETQUOTA", root, BYTES_NONE, why))
 		return true;
 	buffer_add_str(&limits, " (");
-	for (size_t i = 0; i < QUOTA_RESOURCES; i++) {
+	for (size_t i = 0; i < QUOTA_ALL_RESOURCES; i++) {
 		if (!q.limits.is_limited[i])
 			continue;
-		buffer_addf(&limits, "%s%s %llu", space, resources[i], (unsigned long long)q.limits.limit[i]);
+		buffer_addf(&limits, "%s%s %llu", space, quota_resource_names[i],
+		            (unsigned long long)q.limits.limit[i]);
 		space = " ";
 	}
 	buffer_add_u8(&limits, ')');

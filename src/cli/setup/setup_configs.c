@@ -142,12 +142,19 @@ static void add_daemon_keys(struct host_files *h, const char *accounts, const ch
 	add_revocation_key(h);
 }
 
+static void add_delete_right(struct host_files *h)
+{
+	if (h->s->has_delete_right)
+		buffer_add_str(&h->text, "deleteright: c\n");
+}
+
 /* Without metadata_server a later server with an earlier name would take that task. */
 static void add_node_keys(struct host_files *h)
 {
 	if (h->s->domain != NULL)
 		buffer_addf(&h->text, "virtdomains: userid\ndefaultdomain: %s\npublic_name: %s\n", h->s->domain,
 		            h->s->public_names.at[0]);
+	add_delete_right(h);
 	if (h->s->has_shared_size_limit)
 		buffer_add_str(&h->text, "maxmessagesize: " SETUP_MAX_MESSAGE "\n");
 	if (h->s->domain != NULL)
@@ -377,6 +384,7 @@ static bool add_admin_conf(struct host_files *h, struct fault *why)
 		return false;
 	setup_backends_add_key(h->s, &h->text);
 	add_revocation_key(h);
+	add_delete_right(h);
 	site_backups_add_command_keys(h->s, h->host, &h->text);
 	if (setup_list_has(&h->s->frontends, h->host) &&
 	    !setup_copies_add_keys(h->s, setup_frontend_name(h->s, h->host), &h->text, why))

@@ -235,7 +235,7 @@ bool setup_plan_takes(const char *kind)
 		BYTES_LIT(
 			"mupdate server frontend public-name writers domain user accounts backup smarthost spf-include web size-limit "
 			"revocations deleted-users privileged-networks roles logins backends alerts alert-ping removed "
-			"service-address"),
+			"service-address deleteright"),
 		bytes_of(kind));
 }
 
@@ -280,6 +280,8 @@ bool setup_plan_add(struct setup *s, const char *kind, const char *value, struct
 		return plan_rule(&s->has_strict_revocations, kind, value, "strict", why);
 	if (strcmp(kind, "backends") == 0)
 		return plan_rule(&s->restricts_backends, kind, value, "restricted", why);
+	if (strcmp(kind, "deleteright") == 0)
+		return plan_rule(&s->has_delete_right, kind, value, "c", why);
 	if (strcmp(kind, "size-limit") == 0)
 		return plan_rule(&s->has_shared_size_limit, kind, value, "shared", why);
 	if (strcmp(kind, "deleted-users") == 0)
@@ -394,6 +396,8 @@ bool setup_plan_write(struct setup *s, struct fault *why)
 		buffer_add_str(&text, "revocations strict\n");
 	if (s->forgets_deleted_users)
 		buffer_add_str(&text, "deleted-users forgotten\n");
+	if (s->has_delete_right)
+		buffer_add_str(&text, "deleteright c\n");
 	if (s->has_shared_size_limit)
 		buffer_add_str(&text, "size-limit shared\n");
 	if (s->has_encrypted_backups)

@@ -86,6 +86,7 @@ struct setup {
 	enum setup_web web;
 	bool has_strict_accounts; /* as new sites do; those of earlier releases keep their rules */
 	bool has_strict_revocations;
+	bool has_delete_right; /* the obsolete letters of rights have the meaning that is Cyrus's default */
 	bool forgets_deleted_users;
 	bool restricts_backends, had_restricted_backends;
 	bool has_encrypted_backups;

@@ -104,6 +104,7 @@ bool setup_site_complete(struct setup *s, const char *host, bool must_resolve, s
 {
 	struct fault reason;
 
+	s->has_delete_right |= s->old_hosts == 0;
 	if (s->domain == NULL)
 		return s->web == SETUP_WEB_DIRECT ||
 		       fault_set(why, FAULT_CLIENT,

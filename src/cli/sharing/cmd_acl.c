@@ -17,7 +17,7 @@ static const char *letters_of(struct folder_admin *f, acl_rights_t rights)
 {
 	struct buffer letters = { 0 };
 
-	acl_rights_write(&letters, rights, false);
+	acl_rights_write(&letters, rights);
 	return arena_adopt_str(f->arena, &letters);
 }
 
@@ -43,7 +43,7 @@ static bool run_acl_show(const struct args *a, struct fault *why)
 		return false;
 	printer_field(out, "folder", cell_str(folder_display(f, name)));
 	printer_list(out, "acl", columns);
-	for (struct bytes rest = buffer_bytes(&f->acl); acl_next(&rest, &who, &rights);)
+	for (struct bytes rest = buffer_bytes(&f->acl); acl_next_with(a->config, &rest, &who, &rights);)
 		PRINTER_ROW(out, cell_text(who), cell_str(letters_of(f, rights)), cell_str(acl_word_of_rights(rights)));
 	if (f->acl.n == 0)
 		printer_text(out, "nobody has rights in %s\n", folder_display(f, name));
@@ -66,18 +66,19 @@ static bool looks_like_letters(struct bytes text)
 	return is_ordered || (bytes_find(text, 'l') < text.n && bytes_find(text, 'r') < text.n);
 }
 
-static bool parse_rights(const char *typed, acl_rights_t *rights_r)
+static bool parse_rights(const struct args *a, acl_rights_t *rights_r)
 {
+	const char *typed = a->operands[2];
 	const struct bytes letters = acl_letters_of_word(bytes_of(typed));
 
-	return typed[0] != '\0' && looks_like_letters(letters) && acl_rights_parse(letters, rights_r);
+	return typed[0] != '\0' && looks_like_letters(letters) && acl_rights_parse(a->config, letters, rights_r);
 }
 
 static bool check_acl_set(const struct args *a, struct fault *why)
 {
 	acl_rights_t rights;
 
-	return parse_rights(a->operands[2], &rights) ||
+	return parse_rights(a, &rights) ||
 	       fault_set(why, FAULT_CLIENT,
 	                 "RIGHTS must be none, read, post, append, write, delete or all, or letters of lrswipkxtean in "
 	                 "this order");
@@ -126,7 +127,7 @@ static bool check_identifier(struct acl_command *c, struct fault *why)
 	                  "there is no user %s; a group is written group:NAME, and --force accepts any name", c->who));
 }
 
-/* Users see only the folders of their own domain. */
+/* Without `crossdomains`, users see only the folders of their own domain. */
 static bool check_same_domain(struct acl_command *c, struct bytes folder, struct fault *why)
 {
 	const struct args *a = c->f->args;
@@ -196,7 +197,7 @@ static bool run_acl_set(const struct args *a, struct fault *why)
 	const char *sign;
 	acl_rights_t rights = 0;
 
-	(void)parse_rights(a->operands[2], &rights);
+	(void)parse_rights(a, &rights);
 	if (!parse_identifier(&c, &sign, why) || !find_targets(&c, &targets, why) ||
 	    (rights != 0 && (!check_same_domain(&c, targets.at->name, why) || !check_identifier(&c, why))))
 		return false;

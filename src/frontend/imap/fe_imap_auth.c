@@ -54,6 +54,8 @@ void fe_auth_write_capability(struct fe_imap *s, struct buffer *out)
 	if (s->user != NULL && capabilities_have_imapsieve(fe_imap_frontend(s)->capabilities))
 		managesieve_add_imap_capability(out, fe_imap_frontend(s)->config, s->conn);
 	add_jmap_capability(s, out);
+	if (s->user != NULL && imap_is_like_cyrus(fe_imap_frontend(s)->config, s->features))
+		buffer_add_str(out, " XLIST");
 	if (s->user == NULL) {
 		struct buffer words = { 0 };
 		struct bytes rest, word;

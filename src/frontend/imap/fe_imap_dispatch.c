@@ -87,6 +87,13 @@ static enum fe_step cmd_namespace(struct fe_imap *s)
 	return fe_imap_reply(s, "OK", "done");
 }
 
+static enum fe_step cmd_dump(struct fe_imap *s)
+{
+	const struct access_answer no = access_dump_refusal(&s->names);
+
+	return fe_imap_reply(s, "NO", arena_printf(&s->cmd.arena, "[%s] %s", no.code, no.text));
+}
+
 static enum fe_step cmd_noop(struct fe_imap *s)
 {
 	return fe_has_selected(s) ? fe_to_selected(s) : fe_imap_reply(s, "OK", "done");
@@ -120,6 +127,7 @@ static fe_handler *const handlers[IMAP_VERB_COUNT] = {
 	[IMAP_AUTHENTICATE] = fe_cmd_authenticate,
 	[IMAP_CAPABILITY] = fe_cmd_capability,
 	[IMAP_COMPRESS] = cmd_compress,
+	[IMAP_DUMP] = cmd_dump,
 	[IMAP_ENABLE] = fe_cmd_enable, /* with a mailbox selected: its server */
 	[IMAP_GETJMAPACCESS] = fe_cmd_getjmapaccess,
 	[IMAP_ID] = cmd_id,

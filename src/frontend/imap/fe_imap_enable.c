@@ -12,7 +12,8 @@ static unsigned features_of(const struct fe_imap *s)
 		features |= imap_feature_of(s->cmd.c.words[i]);
 	if (!s->is_admin || s->selected.link != NULL)
 		features &= ~(unsigned)IMAP_F_OWNER_SEEN;
-	return features & (capabilities_features(fe_imap_frontend(s)->capabilities) | IMAP_F_OWNER_SEEN);
+	return features &
+	       (capabilities_features(fe_imap_frontend(s)->capabilities) | IMAP_F_OWNER_SEEN | IMAP_F_STANDARD);
 }
 
 static void enable(struct fe_imap *s, unsigned features)

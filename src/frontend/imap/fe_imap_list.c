@@ -177,7 +177,7 @@ static void tell_row(void *arg, struct bytes row, struct bytes external, struct 
 			buffer_add_str(&j->out, "* MYRIGHTS ");
 			imap_write_mailbox(&j->out, external, s->names.is_utf8);
 			buffer_add_u8(&j->out, ' ');
-			acl_rights_write(&j->out, rights, true);
+			acl_rights_show(&j->out, s->names.config, rights);
 			buffer_add_str(&j->out, "\r\n");
 		}
 		/* Who may see which is the server's to say. */
@@ -582,7 +582,7 @@ enum fe_step fe_cmd_list(struct fe_imap *s)
 	bool is_awaited;
 
 	if (lister_wants_separator(&s->cmd.c)) {
-		fe_imap_say(s, "* LIST (\\Noselect) \"%c\" \"\"", s->names.sep);
+		fe_imap_say(s, "* %s (\\Noselect) \"%c\" \"\"", lister_response_name(&s->cmd.c), s->names.sep);
 		return fe_imap_reply(s, "OK", "done");
 	}
 	if (locations_is_being_repaired(fe_imap_locations(s)))
@@ -599,7 +599,13 @@ enum fe_step fe_cmd_list(struct fe_imap *s)
 		return fe_imap_missing(s, FE_INBOX_AWAITED);
 	j = fe_operation_begin(s, &kind);
 	j->scope = locations_scope_of(fe_imap_locations(s), &s->names, &s->cmd.arena);
-	j->source = (struct list_source){ s, exists, has_children, is_selectable, tell_row, &j->uses };
+	j->source = (struct list_source){ s,
+		                          exists,
+		                          has_children,
+		                          is_selectable,
+		                          tell_row,
+		                          &j->uses,
+		                          imap_is_like_cyrus(s->names.config, s->features) };
 	lister_init(&j->lister, &s->names, &s->cmd.c, &j->source);
 	if (lister_wants_subscriptions(&j->lister) && inbox == LOCATIONS_FOUND)
 		fe_operation_ask(s, fe_imap_inbox(s), place.server);

@@ -1,8 +1,10 @@
 /* fe_imap_output.c - what goes to the client: whole responses, one after the other, whichever server they are from. */
 #include <stdarg.h>
+#include <string.h>
 
 #include "fe_imap.h"
 #include "fe_imap_link.h"
+#include "imap_refusal.h"
 #include "imap_writer.h"
 
 void fe_imap_write(struct fe_imap *s, struct bytes b)
@@ -63,11 +65,15 @@ void fe_imap_say(struct fe_imap *s, const char *fmt, ...)
 
 void fe_imap_answer(struct fe_imap *s, struct bytes tag, const char *status, const char *text)
 {
+	const struct bytes all = bytes_of(text);
+	const size_t code_end = text[0] == '[' && strcmp(status, "NO") == 0 ? bytes_find(all, ']') : all.n;
 	struct buffer out = { 0 };
 
 	buffer_add(&out, tag);
 	buffer_addf(&out, " %s ", status);
-	imap_write_text(&out, bytes_of(text));
+	imap_write_text(&out, bytes_sub(all, 0, code_end + 2));
+	if (code_end + 2 < all.n)
+		imap_write_refusal(&out, bytes_sub(all, 1, code_end - 1), bytes_from(all, code_end + 2));
 	buffer_add_str(&out, "\r\n");
 	fe_imap_write(s, buffer_bytes(&out));
 	buffer_fini(&out);

@@ -9,6 +9,7 @@
 #include "fe_imap_command.h"
 #include "fe_imap_link.h"
 #include "fe_imap_operation.h"
+#include "imap_refusal.h"
 #include "imap_writer.h"
 #include "location.h"
 #include "locations_site.h"
@@ -63,7 +64,8 @@ static bool find(struct fe_imap *s, struct bytes external, struct found *f_r, en
 
 	*f_r = (struct found){ 0 };
 	if (!names_to_internal(&s->names, external, &internal, &why)) {
-		*step_r = fe_imap_reply(s, "NO", arena_printf(&s->cmd.arena, "[CANNOT] %.150s", why.what));
+		*step_r = fe_imap_reply(s, "NO",
+		                        arena_printf(&s->cmd.arena, "[CANNOT] " IMAP_INVALID_NAME "%.150s", why.what));
 		buffer_fini(&internal);
 		return false;
 	}

@@ -215,8 +215,8 @@ static bool is_login_deferred(const struct imap_client *c)
 	return bytes_starts(bytes_of(client_stream_rejection(c->stream)), BYTES_LIT("NO [UNAVAILABLE]"));
 }
 
-bool imap_client_run(struct imap_client *c, struct bytes command, imap_untagged_fn *untagged, void *arg,
-                     struct fault *why)
+static bool run_imap_command(struct imap_client *c, struct bytes command, imap_untagged_fn *untagged, void *arg,
+                             struct fault *why)
 {
 	const struct imap_response *r = &c->response;
 	enum imap_client_event event;
@@ -232,6 +232,20 @@ bool imap_client_run(struct imap_client *c, struct bytes command, imap_untagged_
 		return set_imap_error(why, is_login_deferred(c) ? IMAP_ERROR_UNAVAILABLE : IMAP_ERROR_LOST);
 	return bytes_equal_nocase_str(r->word, "OK") ||
 	       fail_with_imap_response(c, is_temporary_refusal(r) ? FAULT_TRANSIENT : FAULT_CLIENT, why);
+}
+
+bool imap_client_run(struct imap_client *c, struct bytes command, imap_untagged_fn *untagged, void *arg,
+                     struct fault *why)
+{
+	const char *first = c->before_folder_change;
+
+	if (first != NULL && bytes_has_word(BYTES_LIT("CREATE DELETE RENAME SETQUOTA"),
+	                                    bytes_sub(command, 0, bytes_find(command, ' ')))) {
+		c->before_folder_change = NULL;
+		if (!run_imap_command(c, bytes_of(first), NULL, NULL, why) && !imap_client_is_done(c))
+			return false;
+	}
+	return run_imap_command(c, command, untagged, arg, why);
 }
 
 struct imap_query {

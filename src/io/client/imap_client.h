@@ -18,6 +18,9 @@ struct imap_client {
 	bool waits_for_continuation; /* literals in commands are "{n}", not "{n+}" */
 	struct bytes sasl_response;  /* base64, for the next challenge; borrowed. Later ones get an empty line */
 
+	/* imap_client_run() sends this once, before the first CREATE, DELETE, RENAME or SETQUOTA. It may be refused. */
+	const char *before_folder_change;
+
 	/* The last response, valid until the next input. It points into input.response. */
 	struct imap_response response;
 

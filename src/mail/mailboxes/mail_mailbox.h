@@ -13,10 +13,11 @@ struct mail_new_mailbox {
 	struct bytes special_use; /* such as "\\Sent"; may be empty */
 	size_t partition;         /* PARTITION_NONE: placement.h decides. Only administrators may choose another one */
 	bool is_private;          /* for administrators: only the owner, if there is one, gets rights */
+	bool with_parents;        /* missing levels above it are created first, except an INBOX */
 	bool may_precede_record;  /* the caller needs it only on this server, so the directory may learn of it later */
 };
-/* The right to create a mailbox and its ACL come from the nearest mailbox above it, on whichever server that is. The
- * levels in between are not created. Only administrators create an INBOX or the top of a shared tree. Errors: EXISTS,
+/* The right to create a mailbox and its ACL come from the nearest mailbox above it, on whichever server that is.
+ * Only administrators create an INBOX or the top of a shared tree. Errors: EXISTS,
  * CANNOT, BAD_SPECIAL_USE, OVER_QUOTA. */
 void mail_create(const struct mail_user *u, const struct mail_new_mailbox *m, mail_done_fn *done);
 

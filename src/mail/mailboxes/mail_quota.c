@@ -3,6 +3,7 @@
 
 #include "mail_call.h"
 #include "quota.h"
+#include "view_quotas.h"
 
 bool mail_quota_get(const struct mail_user *u, struct store_view *v, struct bytes root, struct quota *q_r,
                     struct mail_error *e)
@@ -15,7 +16,7 @@ bool mail_quota_get(const struct mail_user *u, struct store_view *v, struct byte
 	if (!names_administers(&u->names, root) && !names_is_owner(&u->names, root, u->names.user) &&
 	    !mail_find(u, v, root, MAY_READ_QUOTA, &m, &rights, e))
 		return false;
-	result = store_view_quota(v, root, q_r, &why);
+	result = store_view_complete_quota(v, root, q_r, &why);
 	if (result == STORE_NO_MAILBOX)
 		return mail_allows(MAY_READ_QUOTA, 0, e);
 	return result == STORE_OK || mail_fail_with(e, &why);
@@ -50,6 +51,8 @@ bool mail_quota_of(const struct mail_user *u, struct store_view *v, struct bytes
 	if (!names_administers(&u->names, name) && !find_visible_level(u, v, &name, e))
 		return false;
 	result = store_view_quota_of(v, name, q_r, &why);
+	if (result == STORE_OK)
+		result = store_view_annotation_quota(v, q_r, &why);
 	if (result != STORE_OK)
 		q_r->root = BYTES_NONE;
 	return result != STORE_FAILED || mail_fail_with(e, &why);
@@ -114,6 +117,6 @@ void mail_quota_set(const struct mail_user *u, struct bytes root, const struct q
 	}
 	sub = submission_new(u->client);
 	sub->intent.op = INTENT_SET_QUOTA;
-	sub->intent.set_quota = (struct intent_set_quota){ arena_copy(&sub->arena, root), *limits };
+	sub->intent.set_quota = (struct intent_set_quota){ arena_copy(&sub->arena, root), *limits, true };
 	mail_submit(u, sub, done);
 }

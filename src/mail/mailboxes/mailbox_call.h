@@ -26,6 +26,7 @@ struct mailbox_call {
 	struct { /* create_check() */
 		struct bytes name, above;
 		bool is_rename;
+		bool has_parent;         /* ABOVE is a mailbox. Otherwise it is the top level */
 		bool exists, is_visible; /* NAME is on this server, and the user may know that */
 		struct bytes acl;        /* the result */
 		mailbox_step_fn *allowed;

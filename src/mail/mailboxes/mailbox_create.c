@@ -13,7 +13,8 @@ struct creation {
 	struct mailbox_call c;
 	struct bytes special_use;
 	size_t partition;
-	bool is_private, may_precede_record;
+	size_t last_parent; /* the length of the last level that create_parent() has been called for */
+	bool is_private, with_parents, may_precede_record;
 };
 
 /* `defaultacl` as an ACL, which the caller frees in any case. False: the value is wrong. */
@@ -29,7 +30,7 @@ static bool default_acl(const struct config *c, struct buffer *acl_r)
 		/* "none", alone or as rights, is how Cyrus sites commonly say that there are none. */
 		if (!words_next(&rest, &letters))
 			return bytes_equal_str(identifier, "none");
-		if (!acl_rights_parse(acl_letters_of_word(letters), &rights))
+		if (!acl_rights_parse(c, acl_letters_of_word(letters), &rights))
 			return false;
 		acl_set(&more, buffer_bytes(acl_r), identifier, rights);
 		buffer_fini(acl_r);
@@ -99,6 +100,7 @@ static bool decide_creation(struct mailbox_call *c, const struct bytes *acl)
 		return mail_fail(c->error, MAIL_CANNOT, "the mailbox above it is not for mail");
 	if (acl == NULL && !check_new_owner(names, c->target.name, &why))
 		return mail_fail(c->error, MAIL_CANNOT, "%s", why.what);
+	c->target.has_parent = acl != NULL;
 	c->target.acl = acl != NULL ? acl_entries(*acl) : first_acl(c, false);
 	return c->target.allowed(c);
 }
@@ -172,9 +174,60 @@ static bool check_server_accepts(struct mailbox_call *c)
 	       mail_fail(c->error, MAIL_CANNOT, "%s", why.what);
 }
 
+/* The lowest missing level above NAME that CREATE makes. Empty: there is none. */
+static struct bytes missing_parent(const struct mailbox_call *c, struct bytes name)
+{
+	const struct bytes parent = names_above(name);
+
+	if (c->target.has_parent ? parent.n <= c->target.above.n : names_is_user_root(c->target.above))
+		return BYTES_NONE;
+	/* Users see the children of that level as those of their INBOX. */
+	return bytes_ends(parent, BYTES_LIT(".INBOX")) && names_is_user_root(names_above(parent)) ? BYTES_NONE : parent;
+}
+
+/* The highest one that is still to be created. */
+static struct bytes next_parent(const struct creation *x)
+{
+	struct bytes highest = BYTES_NONE, level = x->c.name;
+
+	while (x->with_parents && (level = missing_parent(&x->c, level)).n > x->last_parent)
+		highest = level;
+	return highest;
+}
+
+static bool commit_creation(struct mailbox_call *c);
+
+static void parent_created(const struct mailbox_op *op, void *arg)
+{
+	struct mailbox_call *c = arg;
+	struct mail_error e;
+
+	/* Another session may be creating a mailbox below the same parent. */
+	if (mailbox_op_succeeded(op, &e) || e.code == MAIL_EXISTS) {
+		mailbox_call_run(c, commit_creation);
+		return;
+	}
+	*c->error = e;
+	mail_call_end(&c->call);
+}
+
+/* This step has no operation id. If the command is repeated after it, the parent is found. */
+static void create_parent(struct creation *x, struct bytes name)
+{
+	struct mailbox_call *c = &x->c;
+	struct mailbox_op *op = mailbox_op_for_server(c->user->client->shard, parent_created, c);
+
+	x->last_parent = name.n;
+	op->origin = client_origin(c->user->client, &op->arena);
+	op->is_for_client = true;
+	op->partition = x->partition;
+	mailbox_op_also_create(op, name, c->target.acl, NULL, false, BYTES_NONE);
+	mailbox_op_start(op);
+}
+
 static bool commit_creation(struct mailbox_call *c)
 {
-	const struct creation *x = (struct creation *)c;
+	struct creation *x = (struct creation *)c;
 	const struct mail_entry entry = { BYTES_LIT(METADATA_SPECIAL_USE), x->special_use };
 	struct attribute_change use;
 	const struct attribute_changes uses = { .at = &use, .count = x->special_use.n > 0 };
@@ -191,6 +244,10 @@ static bool commit_creation(struct mailbox_call *c)
 		                 "only administrators create a mailbox without inherited rights");
 	if (uses.count > 0 && !mail_metadata_change(c->user, c->name, &entry, &c->call.arena, &use, c->error))
 		return false;
+	if (next_parent(x).n > 0) {
+		create_parent(x, next_parent(x));
+		return true;
+	}
 	op = mailbox_call_op(c);
 	op->partition = x->partition;
 	op->may_precede_record = x->may_precede_record;
@@ -230,6 +287,7 @@ void mail_create(const struct mail_user *u, const struct mail_new_mailbox *m, ma
 	x->special_use = arena_copy(&x->c.call.arena, m->special_use);
 	x->partition = m->partition;
 	x->is_private = m->is_private;
+	x->with_parents = m->with_parents;
 	x->may_precede_record = m->may_precede_record;
 	mailbox_call_run(&x->c, begin_creation);
 }

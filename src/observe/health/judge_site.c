@@ -80,8 +80,31 @@ static void judge_dkim_encryption(struct health *h, struct health_daemon *fronte
 		                                       "It was stored without dkim_secret. " DKIM_REPLACEMENT });
 }
 
+static void judge_delete_right(struct health *h)
+{
+	const struct health_daemon *lacking = NULL;
+	bool has_cyrus = false;
+
+	HEALTH_EACH (s, h->servers, h->server_count) {
+		has_cyrus = has_cyrus || s->is_cyrus;
+		HEALTH_EACH (m, s->members, s->count) {
+			if (lacking == NULL && json_is_true(json_object_get(m->page, "lacks_deleteright")))
+				lacking = m;
+		}
+	}
+	if (has_cyrus && lacking != NULL)
+		health_add(
+			h,
+			(struct health_problem){
+				HEALTH_NOTICE, "deleteright_unset", "rights",
+				health_say(h, "On %s the right d also allows deleting a folder, unlike in Cyrus",
+		                           lacking->name),
+				"Set deleteright on all backends and frontends as in Cyrus, whose default is c, and reload them." });
+}
+
 void judge_site(struct health *h)
 {
+	judge_delete_right(h);
 	HEALTH_EACH (f, h->frontends, h->frontend_count) {
 		judge_unsigned_domains(h, json_object_get(f->page, "unsigned_domains"));
 		judge_deleting_domains(h, json_object_get(f->page, "deleting_domains"));

@@ -140,7 +140,7 @@ static bool name_dav_target(const struct names *n, struct bytes user, struct byt
 		return false;
 	if (name->n > NAMES_MAX)
 		return fault_set(why, FAULT_CLIENT, "the name of the collection is too long");
-	return names_is_visible(n, buffer_bytes(name)) || fault_set(why, FAULT_CLIENT, "there is no such user");
+	return names_is_in_own_domain(n, buffer_bytes(name)) || fault_set(why, FAULT_CLIENT, "there is no such user");
 }
 
 static struct bytes make_href(enum mailbox_type type, struct bytes user, struct bytes collection, struct arena *a)

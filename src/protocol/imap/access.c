@@ -84,3 +84,10 @@ bool access_hides(enum imap_verb verb, acl_rights_t rights)
 	return (rights & ACL_LOOKUP) == 0 && !access_allows(verb, ACCESS_NAMED, rights, NULL) &&
 	       !access_allows(verb, ACCESS_TARGET, rights, NULL);
 }
+
+struct access_answer access_dump_refusal(const struct names *n)
+{
+	return n->is_admin || n->is_domain_admin
+	               ? (struct access_answer){ "CANNOT", "use roost export, or XFER to move mailboxes" }
+	               : (struct access_answer){ "NOPERM", "only administrators may do that" };
+}

@@ -6,6 +6,7 @@
 
 #include "imap_command.h"
 #include "mailbox_access.h"
+#include "names.h"
 
 /* What the mailbox is to the command. */
 enum access_part {
@@ -30,5 +31,8 @@ bool access_allows(enum imap_verb verb, enum access_part part, acl_rights_t righ
 
 /* Whether VERB must treat the mailbox that it names as missing, for a user with RIGHTS in it. */
 bool access_hides(enum imap_verb verb, acl_rights_t rights);
+
+/* The answer to Cyrus's DUMP. pykolab learns from it whether N's user is an administrator. */
+struct access_answer access_dump_refusal(const struct names *n);
 
 #endif

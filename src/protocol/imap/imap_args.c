@@ -508,6 +508,7 @@ bool imap_parse_args(struct imap_parser *p)
 		return astring(p, &c->mailbox) && astring(p, &c->identifier);
 	case IMAP_SETACL:
 		return astring(p, &c->mailbox) && astring(p, &c->identifier) && astring(p, &c->rights);
+	case IMAP_DUMP:
 	case IMAP_RECONSTRUCT:
 		return astring(p, &c->mailbox) && (cursor_at_end(&p->c) || astring(p, &c->target));
 	case IMAP_SETQUOTA:

@@ -23,6 +23,7 @@ static const struct imap_row rows[IMAP_VERB_COUNT] = {
 	[IMAP_CREATE] = { "CREATE", IMAP_CREATE, IMAP_ST_IN, LISTED | CHANGES },
 	[IMAP_DELETE] = { "DELETE", IMAP_DELETE, IMAP_ST_IN, LISTED | CHANGES },
 	[IMAP_DELETEACL] = { "DELETEACL", IMAP_DELETEACL, IMAP_ST_IN, REPEATABLE | LISTED | CHANGES },
+	[IMAP_DUMP] = { "DUMP", IMAP_DUMP, IMAP_ST_IN, REPEATABLE },
 	[IMAP_ENABLE] = { "ENABLE", IMAP_ENABLE, IMAP_ST_IN, REPEATABLE },
 	[IMAP_ESEARCH] = { "ESEARCH", IMAP_ESEARCH, IMAP_ST_IN, UID | REPEATABLE },
 	[IMAP_EXAMINE] = { "EXAMINE", IMAP_EXAMINE, IMAP_ST_IN, SWITCHES | REPEATABLE },
@@ -130,6 +131,8 @@ static const struct imap_row *find_row(struct bytes word)
 {
 	if (bytes_equal_nocase_str(word, "LOCALAPPEND"))
 		return &rows[IMAP_APPEND];
+	if (bytes_equal_nocase_str(word, "XLIST"))
+		return &rows[IMAP_LIST];
 	for (size_t i = 0; i < IMAP_VERB_COUNT; i++) {
 		if (bytes_equal_nocase_str(word, rows[i].name))
 			return &rows[i];
@@ -187,6 +190,8 @@ enum imap_parse imap_command_parse(struct bytes command, const struct imap_comma
 		return IMAP_PARSE_UNKNOWN;
 	}
 	cmd_r->verb = cmd_r->row->verb;
+	if (cmd_r->verb == IMAP_LIST && bytes_equal_nocase_str(word, "XLIST"))
+		cmd_r->list_options = LIST_IS_XLIST;
 	if (!imap_parse_args(&p) || !imap_at_end(&p.c, why)) {
 		(void)fault_context(why, "%s", cmd_r->row->name);
 		return IMAP_PARSE_BAD;

@@ -22,6 +22,7 @@ enum imap_verb {
 	IMAP_CREATE,
 	IMAP_DELETE,
 	IMAP_DELETEACL,
+	IMAP_DUMP, /* Cyrus's: refused with advice */
 	IMAP_ENABLE,
 	IMAP_ESEARCH,
 	IMAP_EXAMINE,
@@ -37,7 +38,7 @@ enum imap_verb {
 	IMAP_GETMETADATA,
 	IMAP_ID,
 	IMAP_IDLE,
-	IMAP_LIST,
+	IMAP_LIST, /* and XLIST, which Cyrus has for old clients */
 	IMAP_LISTRIGHTS,
 	IMAP_LOGIN,
 	IMAP_LOGOUT,
@@ -332,6 +333,7 @@ enum list_option {
 	LIST_RETURN_STATUS = 1 << 8,    /* with status_items (RFC 5819) */
 	LIST_RETURN_MYRIGHTS = 1 << 9,  /* RFC 8440 */
 	LIST_RETURN_METADATA = 1 << 10, /* with metadata (RFC 9590) */
+	LIST_IS_XLIST = 1 << 11,
 };
 
 /* SETQUOTA: a resource as it was written, and its limit. */

@@ -9,6 +9,7 @@ static const struct {
 	{ "IMAP4rev2", IMAP_F_REV2, 0 },      { "UTF8=ACCEPT", IMAP_F_UTF8, 0 },
 	{ "UIDONLY", IMAP_F_UIDONLY, 0 },     { "XRESUME", IMAP_F_RESUME, 0 },
 	{ "XLOGIN", IMAP_F_LOGIN, 0 },        { "XOWNERSEEN", IMAP_F_OWNER_SEEN, 0 },
+	{ "XSTANDARD", IMAP_F_STANDARD, 0 },
 };
 
 unsigned imap_feature_of(struct bytes name)
@@ -28,4 +29,9 @@ void imap_write_features(struct buffer *to, unsigned set)
 		buffer_add_u8(to, ' ');
 		buffer_add_str(to, features[i].name);
 	}
+}
+
+bool imap_is_like_cyrus(const struct config *config, unsigned features)
+{
+	return (features & IMAP_F_STANDARD) == 0 && config_switch(config, "cyrus_behaviour");
 }

@@ -4,12 +4,13 @@
 
 #include "buffer.h"
 #include "bytes.h"
+#include "config.h"
 
 /* What is served once a client is logged in, by backends and so through frontends. */
 #define IMAP_CAPABILITIES \
 	"UIDPLUS MOVE UNSELECT CHILDREN SPECIAL-USE ACL RIGHTS=kxte ESEARCH SEARCHRES WITHIN CONDSTORE QRESYNC " \
 	"SAVEDATE PREVIEW MULTIAPPEND REPLACE CATENATE URLAUTH URL-PARTIAL " \
-	"QUOTA QUOTA=RES-STORAGE QUOTA=RES-MESSAGE QUOTA=RES-MAILBOX QUOTASET " \
+	"QUOTA QUOTA=RES-STORAGE QUOTA=RES-MESSAGE QUOTA=RES-MAILBOX QUOTA=RES-ANNOTATION-STORAGE QUOTASET " \
 	"METADATA LIST-METADATA ANNOTATEMORE CREATE-SPECIAL-USE ANNOTATE-EXPERIMENT-1 " \
 	"LIST-EXTENDED LIST-STATUS LIST-MYRIGHTS STATUS=SIZE BINARY UTF8=ACCEPT I18NLEVEL=1 " \
 	"SEARCH=FUZZY SORT SORT=DISPLAY ESORT THREAD=ORDEREDSUBJECT THREAD=REFERENCES THREAD=REFS PARTIAL " \
@@ -27,6 +28,7 @@ enum imap_feature {
 	IMAP_F_RESUME = 1 << 5,     /* of frontends: they put sessions back (XRESUME), for which they need tickets */
 	IMAP_F_LOGIN = 1 << 6,      /* of frontends: the user has just logged in himself (XLOGIN) */
 	IMAP_F_OWNER_SEEN = 1 << 7, /* of administrators: \Seen is the owner's, not their own (XOWNERSEEN) */
+	IMAP_F_STANDARD = 1 << 8,   /* of Roost's commands: `cyrus_behaviour` does not apply (XSTANDARD) */
 };
 
 /* The bits of NAME, in any case; 0: not one that is known. What a feature includes is with it: QRESYNC enables
@@ -34,5 +36,7 @@ enum imap_feature {
 unsigned imap_feature_of(struct bytes name);
 /* Append " NAME" for each of FEATURES. */
 void imap_write_features(struct buffer *to, unsigned features);
+/* Whether `cyrus_behaviour` applies to a session that has enabled FEATURES. */
+bool imap_is_like_cyrus(const struct config *config, unsigned features);
 
 #endif

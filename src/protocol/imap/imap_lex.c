@@ -113,11 +113,17 @@ bool imap_take_string(struct cursor *c, struct arena *a, struct bytes *s_r, stru
 	return imap_expected(c, "a string", why);
 }
 
+/* Cyrus accepts UTF-8 without quotes, and libraries such as Python's imaplib send it so. */
+static bool is_unquoted_char(uint8_t c)
+{
+	return c >= 0x80 || imap_is_astring_char(c);
+}
+
 bool imap_take_astring(struct cursor *c, struct arena *a, struct bytes *s_r, struct fault *why)
 {
 	if (cursor_peek(c) == '"' || cursor_peek(c) == '{')
 		return imap_take_string(c, a, s_r, why);
-	return take_while(c, imap_is_astring_char, s_r) || imap_expected(c, "an atom or a string", why);
+	return take_while(c, is_unquoted_char, s_r) || imap_expected(c, "an atom or a string", why);
 }
 
 bool imap_take_nstring(struct cursor *c, struct arena *a, struct bytes *s_r, struct fault *why)

@@ -65,6 +65,7 @@ void lister_init(struct lister *l, const struct names *names, const struct imap_
 		buffer_add(&l->patterns[i], cmd->mailbox);
 		buffer_add(&l->patterns[i], cmd->patterns[i]);
 		spell_owner(names, &l->patterns[i]);
+		l->has_level_pattern |= bytes_ends(cmd->patterns[i], BYTES_LIT("%"));
 	}
 	split_patterns(l);
 }
@@ -94,6 +95,11 @@ bool lister_wants_subscriptions(const struct lister *l)
 bool lister_wants_separator(const struct imap_command *cmd)
 {
 	return (cmd->list_options & LIST_IS_EXTENDED) == 0 && cmd->pattern_count == 1 && cmd->patterns[0].n == 0;
+}
+
+const char *lister_response_name(const struct imap_command *cmd)
+{
+	return (cmd->list_options & LIST_IS_XLIST) != 0 ? "XLIST" : "LIST";
 }
 
 bool lister_wants_names(const struct lister *l)
@@ -158,6 +164,13 @@ static unsigned use_of(const struct lister *l, struct bytes internal)
 	return special_use_of(l->source->uses, l->names, internal);
 }
 
+static const char *attributes_of_level(const struct lister *l)
+{
+	if (!l->source->is_like_cyrus)
+		return "\\NonExistent \\Noselect"; /* the second for those who do not know the first */
+	return (l->cmd->list_options & LIST_IS_EXTENDED) != 0 ? "\\NonExistent" : "\\Noselect";
+}
+
 static void write_row(struct lister *l, struct bytes external, struct bytes internal, unsigned kind, unsigned uses)
 {
 	bool is_recursive = (l->cmd->list_options & LIST_SELECT_RECURSIVE) != 0;
@@ -166,9 +179,11 @@ static void write_row(struct lister *l, struct bytes external, struct bytes inte
 	const char *blank = "";
 
 	buffer_clear(&l->line);
-	buffer_add_str(&l->line, "* LIST (");
-	if ((kind & ROW_NONEXISTENT) != 0) /* the second for those who do not know the first */
-		add_attribute(&l->line, &blank, "\\NonExistent \\Noselect");
+	buffer_add_str(&l->line, "* ");
+	buffer_add_str(&l->line, lister_response_name(l->cmd));
+	buffer_add_str(&l->line, " (");
+	if ((kind & ROW_NONEXISTENT) != 0)
+		add_attribute(&l->line, &blank, attributes_of_level(l));
 	else if ((l->cmd->list_options & LIST_RETURN_STATUS) != 0 &&
 	         !l->source->is_selectable(l->source->arg, internal))
 		add_attribute(&l->line, &blank, "\\Noselect"); /* RFC 5819 section 2: why there is no STATUS */
@@ -176,6 +191,10 @@ static void write_row(struct lister *l, struct bytes external, struct bytes inte
 		add_attribute(&l->line, &blank, "\\HasChildren");
 	if ((kind & ROW_NO_CHILDREN) != 0)
 		add_attribute(&l->line, &blank, "\\HasNoChildren");
+	if (names_has_no_inferiors(l->names, internal))
+		add_attribute(&l->line, &blank, "\\Noinferiors");
+	if ((l->cmd->list_options & LIST_IS_XLIST) != 0 && bytes_equal_str(external, "INBOX"))
+		add_attribute(&l->line, &blank, "\\Inbox");
 	if (map_get(&l->subscribed, external) != NULL)
 		add_attribute(&l->line, &blank, "\\Subscribed");
 	if (uses != 0) {
@@ -273,9 +292,9 @@ void lister_name(struct lister *l, struct bytes internal)
 		return;
 	names_to_external(l->names, internal, &external);
 	matches = match_name(l, buffer_bytes(&external), &m);
-	if (!by_use)
+	if (!by_use && (!matches || l->has_level_pattern || !l->source->is_like_cyrus))
 		tell_parents(l, buffer_bytes(&external), &m, false, 0);
-	else if ((l->cmd->list_options & LIST_SELECT_RECURSIVE) != 0 && !matches)
+	else if (by_use && (l->cmd->list_options & LIST_SELECT_RECURSIVE) != 0 && !matches)
 		tell_parents(l, buffer_bytes(&external), &m, true, ROW_USE_BELOW);
 	if (matches) {
 		buffer_clear(&l->held);
@@ -307,6 +326,8 @@ void lister_subscription(struct lister *l, struct bytes internal)
 {
 	struct buffer external = { 0 };
 
+	if (!names_is_visible(l->names, internal))
+		return;
 	names_to_external(l->names, internal, &external);
 	lister_subscription_external(l, buffer_bytes(&external));
 	buffer_fini(&external);
@@ -329,6 +350,8 @@ static void tell_subscription(struct lister *l, struct bytes external)
 		uses = use_of(l, buffer_bytes(&internal));
 	if ((l->cmd->list_options & LIST_RETURN_CHILDREN) != 0)
 		kind |= shows_children(l, buffer_bytes(&internal), BYTES_NONE) ? ROW_HAS_CHILDREN : ROW_NO_CHILDREN;
+	else if (l->source->is_like_cyrus && has_subscription_below(l, external))
+		kind |= ROW_HAS_CHILDREN;
 	if (uses != 0 || (l->cmd->list_options & LIST_SELECT_SPECIAL_USE) == 0)
 		write_row(l, external, buffer_bytes(&internal), kind, uses);
 	buffer_fini(&internal);

@@ -28,6 +28,7 @@ struct list_source {
 	 * call. */
 	void (*row)(void *arg, struct bytes row, struct bytes external, struct bytes internal);
 	const struct special_uses *uses; /* the user's */
+	bool is_like_cyrus;              /* imap_is_like_cyrus() */
 };
 
 struct lister {
@@ -38,6 +39,7 @@ struct lister {
 	struct bytes head;       /* the beginning that all of them share, */
 	struct bytes *tails;     /* and the rest of each that can match; owned */
 	size_t tail_count;
+	bool has_level_pattern;       /* one ends in '%'. Cyrus shows the levels above a listed name only then */
 	struct map told;              /* parents that were told */
 	struct map subscribed;        /* external names */
 	struct buffer *subscriptions; /* owned: the same, in byte order once finished */
@@ -64,5 +66,7 @@ bool lister_finish_step(struct lister *l);
 struct bytes lister_prefix(const struct lister *l, size_t pattern);
 /* Whether CMD asks for nothing but the separator: then no lister is needed. */
 bool lister_wants_separator(const struct imap_command *cmd);
+/* "LIST" or "XLIST", for the responses to CMD. */
+const char *lister_response_name(const struct imap_command *cmd);
 
 #endif

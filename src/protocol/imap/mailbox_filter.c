@@ -14,17 +14,13 @@ static bool is_below_name(struct bytes internal, struct bytes parent, bool is_on
 
 static bool is_below(const struct names *n, struct bytes internal, struct bytes parent, bool is_one_level)
 {
-	struct buffer inbox = { 0 };
+	struct buffer shown = { 0 };
 	bool is;
 
-	if (n->alt && !n->is_admin && names_is_inbox(n, parent, n->user)) {
-		buffer_add(&inbox, parent);
-		buffer_add_str(&inbox, ".INBOX");
-		is = is_below_name(internal, buffer_bytes(&inbox), is_one_level);
-		buffer_fini(&inbox);
-		return is;
-	}
-	return is_below_name(internal, parent, is_one_level);
+	names_parent_of_children(n, parent, &shown);
+	is = is_below_name(internal, buffer_bytes(&shown), is_one_level);
+	buffer_fini(&shown);
+	return is;
 }
 
 /* Byte order, but with the separator before all other bytes. */

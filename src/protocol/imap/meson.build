@@ -16,6 +16,7 @@ layer_sources += files(
   'imap_parse_search.c',
   'imap_parse_urlauth.c',
   'imap_reader.c',
+  'imap_refusal.c',
   'imap_response.c',
   'imap_suspect.c',
   'imap_threads.c',

@@ -7,66 +7,31 @@
 
 #define GROUP "group:"
 
-static const char letters[] = "lrswipkxtean0123456789";
-
-bool acl_rights_parse(struct bytes text, acl_rights_t *rights_r)
-{
-	acl_rights_t rights = 0;
-
-	for (size_t i = 0; i < text.n; i++) {
-		size_t at = bytes_find(bytes_of(letters), text.p[i]);
-
-		if (text.p[i] == 'c')
-			rights |= ACL_CREATE;
-		else if (text.p[i] == 'd')
-			rights |= ACL_DELETE_MAILBOX | ACL_DELETE | ACL_EXPUNGE;
-		else if (at < sizeof(letters) - 1)
-			rights |= 1u << at;
-		else
-			return false;
-	}
-	*rights_r = rights;
-	return true;
-}
-
-void acl_rights_write(struct buffer *to, acl_rights_t rights, bool with_obsolete)
-{
-	for (size_t i = 0; i + 1 < sizeof(letters); i++) {
-		if ((rights >> i & 1) != 0)
-			buffer_add_u8(to, (uint8_t)letters[i]);
-	}
-	if (with_obsolete && (rights & ACL_CREATE) != 0)
-		buffer_add_u8(to, 'c');
-	if (with_obsolete && (rights & (ACL_DELETE_MAILBOX | ACL_DELETE | ACL_EXPUNGE)) != 0)
-		buffer_add_u8(to, 'd');
-}
-
-static acl_rights_t stored_rights(struct bytes text)
-{
-	acl_rights_t rights = 0, obsolete = 0, one;
-
-	for (size_t i = 0; i < text.n; i++) {
-		if (!acl_rights_parse(bytes_sub(text, i, 1), &one))
-			continue;
-		if (text.p[i] == 'c' || text.p[i] == 'd')
-			obsolete |= one;
-		else
-			rights |= one;
-	}
-	return (rights & (ACL_CREATE | ACL_DELETE_MAILBOX | ACL_DELETE | ACL_EXPUNGE)) != 0 ? rights
-	                                                                                    : rights | obsolete;
-}
-
-bool acl_next(struct bytes *acl, struct bytes *identifier_r, acl_rights_t *rights_r)
+static bool next_acl_entry(struct bytes *acl, struct bytes *identifier_r, struct bytes *letters_r)
 {
 	*acl = acl_entries(*acl);
 	while (acl->n > 0) {
 		*identifier_r = bytes_cut(acl, '\t');
-		*rights_r = stored_rights(bytes_cut(acl, '\t'));
+		*letters_r = bytes_cut(acl, '\t');
 		if (identifier_r->n > 0)
 			return true;
 	}
 	return false;
+}
+
+bool acl_next_with(const struct config *config, struct bytes *acl, struct bytes *identifier_r, acl_rights_t *rights_r)
+{
+	struct bytes letters;
+
+	if (!next_acl_entry(acl, identifier_r, &letters))
+		return false;
+	*rights_r = acl_rights_stored(config, letters);
+	return true;
+}
+
+bool acl_next(struct bytes *acl, struct bytes *identifier_r, acl_rights_t *rights_r)
+{
+	return acl_next_with(NULL, acl, identifier_r, rights_r);
 }
 
 static void add_entry(struct buffer *to, struct bytes identifier, acl_rights_t rights)
@@ -75,8 +40,27 @@ static void add_entry(struct buffer *to, struct bytes identifier, acl_rights_t r
 		return;
 	buffer_add(to, identifier);
 	buffer_add_u8(to, '\t');
-	acl_rights_write(to, rights, false);
+	acl_rights_write(to, rights);
 	buffer_add_u8(to, '\t');
+}
+
+static void copy_entry(struct buffer *to, struct bytes identifier, struct bytes letters)
+{
+	buffer_addf(to, "%.*s\t%.*s\t", BYTES_FMT(identifier), BYTES_FMT(letters));
+}
+
+void acl_write_unambiguous(struct buffer *to, const struct config *config, struct bytes acl, enum acl_origin origin)
+{
+	struct bytes who, letters;
+
+	while (next_acl_entry(&acl, &who, &letters)) {
+		if (acl_rights_are_unambiguous(letters))
+			copy_entry(to, who, letters);
+		else
+			add_entry(to, who,
+			          origin == ACL_STORED_HERE ? acl_rights_stored(config, letters)
+			                                    : acl_rights_foreign(config, letters, who.p[0] == '-'));
+	}
 }
 
 static bool is_same(const struct config *config, struct bytes a, struct bytes b)
@@ -87,14 +71,16 @@ static bool is_same(const struct config *config, struct bytes a, struct bytes b)
 void acl_set_for(struct buffer *to, struct bytes acl, const struct config *config, struct bytes identifier,
                  acl_rights_t rights)
 {
-	struct bytes who;
-	acl_rights_t has;
+	struct bytes who, letters;
 	bool is_done = rights == 0;
 
 	acl_write_typed(to, mailbox_type_of(acl), BYTES_NONE);
-	while (acl_next(&acl, &who, &has)) {
+	while (next_acl_entry(&acl, &who, &letters)) {
 		if (!is_same(config, who, identifier)) {
-			add_entry(to, who, has);
+			if (config == NULL && !acl_rights_are_unambiguous(letters))
+				copy_entry(to, who, letters); /* only the configuration can tell what it means */
+			else
+				add_entry(to, who, acl_rights_stored(config, letters));
 		} else if (!is_done) {
 			add_entry(to, who, rights);
 			is_done = true;
@@ -114,7 +100,7 @@ acl_rights_t acl_get_for(struct bytes acl, const struct config *config, struct b
 	struct bytes who;
 	acl_rights_t rights, all = 0;
 
-	while (acl_next(&acl, &who, &rights)) {
+	while (acl_next_with(config, &acl, &who, &rights)) {
 		if (is_same(config, who, identifier))
 			all |= rights;
 	}
@@ -175,7 +161,7 @@ acl_rights_t acl_granted(struct bytes acl, const struct acl_user *user)
 	acl_rights_t has = 0, lacks = 0, rights;
 	struct bytes who;
 
-	while (acl_next(&acl, &who, &rights)) {
+	while (acl_next_with(user->config, &acl, &who, &rights)) {
 		if (!is_for(user, without_minus(who), bytes_starts(who, BYTES_LIT("-"))))
 			continue;
 		if (who.p[0] == '-')
@@ -191,12 +177,12 @@ acl_rights_t acl_rights_of(struct bytes acl, const struct acl_user *user, bool i
 	return mailbox_is_mail(acl) ? (acl_granted(acl, user) & ACL_ALL) | (is_owner ? ACL_OWNER : 0) : 0;
 }
 
-bool acl_groups_matter(struct bytes acl, acl_rights_t has, acl_rights_t mask)
+bool acl_groups_matter(const struct config *config, struct bytes acl, acl_rights_t has, acl_rights_t mask)
 {
 	acl_rights_t rights;
 	struct bytes who;
 
-	while (acl_next(&acl, &who, &rights)) {
+	while (acl_next_with(config, &acl, &who, &rights)) {
 		if (acl_is_group(who) && (rights & mask & (who.p[0] == '-' ? has : ~has)) != 0)
 			return true;
 	}
@@ -207,7 +193,8 @@ bool acl_depends_on_groups(struct bytes acl, const struct acl_user *user, bool i
 {
 	const struct acl_user alone = { user->name, user->config, NULL };
 
-	return mailbox_is_mail(acl) && acl_groups_matter(acl, acl_rights_of(acl, &alone, is_owner), ACL_ALL);
+	return mailbox_is_mail(acl) &&
+	       acl_groups_matter(user->config, acl, acl_rights_of(acl, &alone, is_owner), ACL_ALL);
 }
 
 acl_rights_t acl_effective(struct bytes acl, struct bytes user, bool is_owner)

@@ -27,15 +27,34 @@ enum acl_right {
 };
 typedef uint32_t acl_rights_t;
 
-/* Read letters; the obsolete c stands for k, d for x t e (RFC 4314 section 2.1.1). False: a letter that is no right. */
-bool acl_rights_parse(struct bytes letters, acl_rights_t *rights_r);
-/* Append letters; WITH_OBSOLETE adds c for k, and d for any of x, t and e, as clients are told (RFC 4314
- * section 2.1.1): read again this may be more. */
-void acl_rights_write(struct buffer *to, acl_rights_t rights, bool with_obsolete);
+/* ---- Letters. `deleteright` in CONFIG gives the obsolete c and d their meaning. NULL is like no such key. ---- */
 
-/* Walk the entries of an ACL, without its type prefix. Rights that are unknown to us are ignored; so are c and d beside
- * what they stand for, which Cyrus adds for any part of it. */
+/* Whether the site has chosen that meaning. */
+bool acl_has_delete_right(const struct config *config);
+/* Read the letters of a command. False: one of them is no right. */
+bool acl_rights_parse(const struct config *config, struct bytes letters, acl_rights_t *rights_r);
+/* Read those of an entry in an ACL. Unknown letters are ignored. */
+acl_rights_t acl_rights_stored(const struct config *config, struct bytes letters);
+/* The same for an entry of another server. Without the key its meaning is unknown, so this is the reading that allows
+ * the least. */
+acl_rights_t acl_rights_foreign(const struct config *config, struct bytes letters, bool is_denial);
+/* Whether all servers read the same rights in an entry, whatever their `deleteright` is. */
+bool acl_rights_are_unambiguous(struct bytes letters);
+/* Append RIGHTS without c and d. */
+void acl_rights_write(struct buffer *to, acl_rights_t rights);
+/* Append them for a client, with c and d if any of their members is included (RFC 4314 section 2.1.1). */
+void acl_rights_show(struct buffer *to, const struct config *config, acl_rights_t rights);
+
+/* ---- Lists ---- */
+
+/* Walk the entries of an ACL, without its type prefix. */
+bool acl_next_with(const struct config *config, struct bytes *acl, struct bytes *identifier_r, acl_rights_t *rights_r);
+/* The same for callers to which k, x, t and e do not matter. */
 bool acl_next(struct bytes *acl, struct bytes *identifier_r, acl_rights_t *rights_r);
+enum acl_origin { ACL_STORED_HERE, ACL_FROM_CYRUS };
+/* Append the entries of ACL for a mailbox that changes servers, so that no right widens there. */
+void acl_write_unambiguous(struct buffer *to, const struct config *config, struct bytes acl, enum acl_origin origin);
+
 /* Who is a member of which group. Any thread; HAS answers at once. */
 struct acl_groups {
 	bool (*has)(void *arg, struct bytes group, struct bytes user);

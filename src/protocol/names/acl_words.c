@@ -21,7 +21,7 @@ const char *acl_word_of_rights(acl_rights_t rights)
 	for (size_t i = 0; i < sizeof(rights_words) / sizeof(rights_words[0]); i++) {
 		acl_rights_t named;
 
-		if (acl_rights_parse(bytes_of(rights_words[i][1]), &named) &&
+		if (acl_rights_parse(NULL, bytes_of(rights_words[i][1]), &named) &&
 		    (named | ACL_ANNOTATE) == (rights | ACL_ANNOTATE) && (named != 0 || rights == 0))
 			return rights_words[i][0];
 	}

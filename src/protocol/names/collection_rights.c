@@ -8,7 +8,7 @@ static bool is_open_to_user(const struct names *n, struct bytes name, struct byt
 	const enum mailbox_type type = mailbox_type_of(acl);
 
 	return (type == MAILBOX_CALENDAR || type == MAILBOX_ADDRESSBOOK) && !names_is_deleted(name, NULL, NULL) &&
-	       names_is_visible(n, name);
+	       names_is_in_own_domain(n, name);
 }
 
 acl_rights_t collection_rights(const struct names *n, struct bytes name, struct bytes acl)
@@ -29,5 +29,5 @@ bool collection_rights_depend_on_groups(const struct names *n, struct bytes name
 	const struct acl_user alone = { n->user, n->config, NULL };
 
 	return is_open_to_user(n, name, acl) && !names_is_owner(n, name, n->user) &&
-	       acl_groups_matter(acl, acl_granted(acl, &alone), COLLECTION_ALL);
+	       acl_groups_matter(n->config, acl, acl_granted(acl, &alone), COLLECTION_ALL);
 }

@@ -7,13 +7,14 @@
 #include "chars.h"
 #include "names_escape.h"
 #include "names_fuzzy.h"
+#include "names_private.h"
 #include "user_name.h"
 
 #define DELETED "DELETED." /* as in names_deleted.c */
-#define OTHERS "Other Users"
-#define SHARED "Shared Folders"
 /* By so much the external form may be longer than the internal one. */
 #define PREFIX_MAX 16
+/* With `crossdomains` it may also name the default domain. */
+#define EXTERNAL_MAX(n) (NAMES_MAX + PREFIX_MAX + ((n)->crosses_domains ? 1 + bytes_of((n)->default_domain).n : 0))
 
 struct names names_of(const struct config *config, struct bytes user, bool is_admin)
 {
@@ -25,6 +26,8 @@ struct names names_of(const struct config *config, struct bytes user, bool is_ad
 		           .user = user,
 		           .config = config };
 
+	n.crosses_domains = n.virt && config_switch(config, "crossdomains");
+	n.omits_own_domain = n.crosses_domains && config_switch(config, "crossdomains_onlyother");
 	n.sep = n.unix_sep ? '/' : '.';
 	return n;
 }
@@ -52,7 +55,7 @@ static bool check_levels(const struct names *n, struct bytes external, struct fa
 {
 	struct bytes rest = external;
 
-	if (external.n == 0 || external.n > NAMES_MAX + PREFIX_MAX)
+	if (external.n == 0 || external.n > EXTERNAL_MAX(n))
 		return fault_set(why, FAULT_CLIENT, "a mailbox name has 1 to %d octets", NAMES_MAX);
 	if (!names_is_mutf7(external))
 		return fault_set(why, FAULT_CLIENT, "the mailbox name is not modified UTF-7");
@@ -78,23 +81,9 @@ static bool check_levels(const struct names *n, struct bytes external, struct fa
 	return true;
 }
 
-/* "fred@example.com" with virtual domains: the domain's prefix, and the rest. */
-static struct bytes add_domain(const struct names *n, struct bytes user, struct buffer *to)
-{
-	size_t at = n->virt ? bytes_rfind(user, '@') : user.n;
-
-	if (at == user.n ||
-	    (n->default_domain != NULL && bytes_equal_nocase_str(bytes_from(user, at + 1), n->default_domain)))
-		return bytes_sub(user, 0, at);
-	for (size_t i = at + 1; i < user.n; i++)
-		buffer_add_u8(to, ascii_lower(user.p[i]));
-	buffer_add_u8(to, '!');
-	return bytes_sub(user, 0, at);
-}
-
 void names_inbox(const struct names *n, struct bytes user, struct buffer *to)
 {
-	struct bytes local = add_domain(n, user, to);
+	struct bytes local = names_add_domain(n, user, to);
 
 	buffer_add_str(to, "user.");
 	for (size_t i = 0; i < local.n; i++)
@@ -131,6 +120,21 @@ static bool remove_own_domain(const struct names *n, struct bytes *external, str
 	return check_levels(n, *external, why);
 }
 
+/* LEVELS begins with another user, or with the top of a shared tree. PREFIX precedes that in an internal name. */
+static bool add_foreign_tree(const struct names *n, const char *prefix, struct bytes levels, struct buffer *to,
+                             struct fault *why)
+{
+	struct bytes top = bytes_sub(levels, 0, bytes_find(levels, (uint8_t)n->sep));
+	const struct bytes below = bytes_from(levels, top.n);
+
+	if (!names_take_shown_domain(n, &top, to))
+		return fault_set(why, FAULT_CLIENT, "'@' must be between a name and a domain");
+	buffer_add_str(to, prefix);
+	add_levels(n, to, top);
+	add_levels(n, to, below);
+	return true;
+}
+
 static bool personal(const struct names *n, struct bytes external, struct buffer *to, struct fault *why)
 {
 	struct bytes rest;
@@ -145,36 +149,23 @@ static bool personal(const struct names *n, struct bytes external, struct buffer
 		}
 		return true;
 	}
+	if (first_level(n, external, names_others_prefix(n), false, &rest) && rest.n > 0)
+		return add_foreign_tree(n, "user.", rest, to, why);
 	if (!n->alt) {
-		/* user/bob and shared names alike. */
-		(void)add_domain(n, n->user, to);
+		(void)names_add_domain(n, n->user, to);
 		add_levels(n, to, external);
 		return true;
 	}
-	if (first_level(n, external, OTHERS, false, &rest)) {
-		if (rest.n == 0)
-			return fault_set(why, FAULT_CLIENT, "\"" OTHERS "\" is not a mailbox");
-		(void)add_domain(n, n->user, to);
-		buffer_add_str(to, "user.");
-		add_levels(n, to, rest);
-		return true;
-	}
-	if (first_level(n, external, SHARED, false, &rest)) {
-		if (rest.n == 0)
-			return fault_set(why, FAULT_CLIENT, "\"" SHARED "\" is not a mailbox");
-		(void)add_domain(n, n->user, to);
-		add_levels(n, to, rest);
-		return true;
-	}
+	if (first_level(n, external, SHARED, false, &rest) && rest.n > 0)
+		return add_foreign_tree(n, "", rest, to, why);
+	if (bytes_equal_str(external, OTHERS) || bytes_equal_str(external, SHARED))
+		return fault_set(why, FAULT_CLIENT, "\"%.*s\" is not a mailbox", BYTES_FMT(external));
+	if (first_level(n, external, ALT_FOLDERS, false, &rest) && names_need_alt_prefix(rest, n->sep))
+		external = rest;
 	names_inbox(n, n->user, to);
 	buffer_add_u8(to, '.');
 	add_levels(n, to, external);
 	return true;
-}
-
-static bool is_domain(struct bytes text)
-{
-	return chars_are_alnum_or(text, "-._") && text.n > 0;
 }
 
 /* A deleted mailbox of a domain, DELETED/user/fred/Work/67A1B2C3@example.com. False and nothing: it is none. */
@@ -187,7 +178,7 @@ static bool as_deleted(const struct names *n, struct bytes external, struct buff
 		return false;
 	rest = bytes_from(external, before);
 	add_levels(n, to, bytes_sub(external, 0, before));
-	(void)add_domain(n, rest, to);
+	(void)names_add_domain(n, rest, to);
 	add_levels(n, to, bytes_sub(rest, 0, bytes_rfind(rest, '@')));
 	if (names_is_deleted(bytes_from(buffer_bytes(to), start), NULL, NULL))
 		return true;
@@ -200,7 +191,7 @@ static bool as_admin(const struct names *n, struct bytes external, struct buffer
 	size_t at = n->virt ? bytes_rfind(external, '@') : external.n;
 	struct bytes rest;
 
-	if (first_level(n, external, "INBOX", true, &rest)) {
+	if (at == external.n && first_level(n, external, "INBOX", true, &rest)) {
 		names_inbox(n, n->user, to);
 		if (rest.n > 0) {
 			buffer_add_u8(to, '.');
@@ -213,34 +204,21 @@ static bool as_admin(const struct names *n, struct bytes external, struct buffer
 		                      bytes_find(external, '@') < at; /* see add_default_domain() */
 
 		if (at == 0 || external.p[at - 1] == (uint8_t)n->sep ||
-		    !(is_empty || is_domain(bytes_from(external, at + 1))))
+		    !(is_empty || names_is_domain(bytes_from(external, at + 1))))
 			return fault_set(why, FAULT_CLIENT, "behind '@' stands no domain, or nothing before it");
 		if (!is_empty && as_deleted(n, external, to))
 			return true;
 		if (!is_empty)
-			(void)add_domain(n, external, to);
+			(void)names_add_domain(n, external, to);
 	}
 	add_levels(n, to, bytes_sub(external, 0, at));
 	return true;
 }
 
-/* INTERNAL without its domain; the domain (without '!') in *domain_r. */
-static struct bytes split_domain(struct bytes internal, struct bytes *domain_r)
-{
-	size_t mark = bytes_find(internal, '!');
-
-	if (mark == internal.n) {
-		*domain_r = BYTES_NONE;
-		return internal;
-	}
-	*domain_r = bytes_sub(internal, 0, mark);
-	return bytes_from(internal, mark + 1);
-}
-
 /* Whether C stands in the level of INTERNAL that names its owner. */
 static bool owner_has(struct bytes internal, uint8_t c)
 {
-	struct bytes domain, local = split_domain(internal, &domain), owner = bytes_from(local, 5);
+	struct bytes domain, local = names_split_domain(internal, &domain), owner = bytes_from(local, 5);
 
 	return bytes_starts(local, BYTES_LIT("user.")) && bytes_find(owner, c) < bytes_find(owner, '.');
 }
@@ -281,7 +259,7 @@ static bool escaped_to_internal(const struct names *n, struct bytes external, st
 	made = bytes_from(buffer_bytes(to), start);
 	if (ok && made.n > NAMES_MAX)
 		ok = fault_set(why, FAULT_CLIENT, "the mailbox name is too long");
-	if (ok && bytes_equal_str(n->is_domain_admin ? split_domain(made, &domain) : made, "user"))
+	if (ok && bytes_equal_str(n->is_domain_admin ? names_split_domain(made, &domain) : made, "user"))
 		ok = fault_set(why, FAULT_CLIENT, "\"user\" is not a mailbox");
 	if (ok && names_is_moving(made) && !names_is_standby(made))
 		ok = fault_set(why, FAULT_CLIENT, "such names are for mailboxes that come from another server");
@@ -352,121 +330,6 @@ void names_to_external(const struct names *n, struct bytes internal, struct buff
 	buffer_fini(&mutf7);
 }
 
-bool names_is_below(struct bytes child, struct bytes parent)
-{
-	/* A '!' behind it would make PARENT the beginning of a domain: "user.fred.org!x" is not Fred's. */
-	return child.n > parent.n && bytes_starts(child, parent) && child.p[parent.n] == '.' &&
-	       bytes_find(bytes_from(child, parent.n), '!') == child.n - parent.n;
-}
-
-bool names_is_in_tree(struct bytes name, struct bytes root)
-{
-	return bytes_equal(name, root) || names_is_below(name, root);
-}
-
-bool names_is_visible(const struct names *n, struct bytes internal)
-{
-	struct buffer own = { 0 };
-	struct bytes domain;
-	bool is_same;
-
-	if (n->is_admin)
-		return true;
-	if (names_is_deleted(internal, NULL, NULL))
-		return false;
-	(void)split_domain(internal, &domain);
-	(void)add_domain(n, n->user, &own);
-	own.n -= own.n > 0;
-	is_same = bytes_equal_nocase(domain, buffer_bytes(&own));
-	buffer_fini(&own);
-	return is_same;
-}
-
-bool names_is_inbox(const struct names *n, struct bytes internal, struct bytes user)
-{
-	struct buffer inbox = { 0 };
-	bool is_same;
-
-	names_inbox(n, user, &inbox);
-	is_same = bytes_equal(internal, buffer_bytes(&inbox));
-	buffer_fini(&inbox);
-	return is_same;
-}
-
-void names_parent_of_children(const struct names *n, struct bytes internal, struct buffer *to)
-{
-	bool is_apart = n->alt && !n->is_admin && names_is_inbox(n, internal, n->user);
-
-	buffer_add(to, internal);
-	buffer_add_str(to, is_apart ? ".INBOX" : "");
-}
-
-bool names_is_owner(const struct names *n, struct bytes internal, struct bytes user)
-{
-	struct buffer inbox = { 0 };
-	bool is_own;
-
-	names_inbox(n, user, &inbox);
-	is_own = names_is_in_tree(internal, buffer_bytes(&inbox));
-	buffer_fini(&inbox);
-	return is_own;
-}
-
-bool names_is_user_root(struct bytes internal)
-{
-	struct bytes domain, local = split_domain(internal, &domain);
-
-	return bytes_starts(local, BYTES_LIT("user.")) && local.n > 5 &&
-	       bytes_find(bytes_from(local, 5), '.') == local.n - 5;
-}
-
-struct bytes names_above(struct bytes internal)
-{
-	struct bytes domain, local = split_domain(internal, &domain);
-	size_t end = bytes_rfind(local, '.');
-
-	return end == local.n || names_is_user_root(internal) ? BYTES_NONE
-	                                                      : bytes_sub(internal, 0, internal.n - local.n + end);
-}
-
-struct bytes names_top(struct bytes internal)
-{
-	while (names_above(internal).n > 0)
-		internal = names_above(internal);
-	return internal;
-}
-
-/* The INBOX above INTERNAL, or it itself; empty for a shared mailbox. */
-static struct bytes user_root(struct bytes internal)
-{
-	while (internal.n > 0 && !names_is_user_root(internal))
-		internal = names_above(internal);
-	return internal;
-}
-
-bool names_same_owner(struct bytes a, struct bytes b)
-{
-	return bytes_equal(user_root(a), user_root(b));
-}
-
-bool names_owner(const struct names *n, struct bytes internal, struct buffer *to)
-{
-	struct bytes domain, local = split_domain(internal, &domain);
-
-	(void)n;
-	if (!bytes_starts(local, BYTES_LIT("user.")) || local.n == 5 || names_is_deleted(internal, NULL, NULL))
-		return false;
-	local = bytes_from(local, 5);
-	local = bytes_sub(local, 0, bytes_find(local, '.'));
-	for (size_t i = 0; i < local.n; i++)
-		buffer_add_u8(to, local.p[i] == '^' ? '.' : local.p[i]);
-	if (domain.n > 0) {
-		buffer_add_u8(to, '@');
-		buffer_add(to, domain);
-	}
-	return true;
-}
-
 static void add_recipient_folder(const struct names *n, struct bytes whole, bool is_shared, struct bytes detail,
                                  struct buffer *to)
 {
@@ -478,7 +341,7 @@ static void add_recipient_folder(const struct names *n, struct bytes whole, bool
 	if (detail.n == 0 || !check_levels(n, detail, &ignored))
 		return;
 	if (is_shared) {
-		(void)add_domain(n, whole, to);
+		(void)names_add_domain(n, whole, to);
 	} else {
 		names_inbox(n, whole, to);
 		buffer_add_u8(to, '.');
@@ -546,14 +409,27 @@ static void add_default_domain(const struct names *n, struct bytes local, struct
 	const struct bytes domain = bytes_of(n->default_domain);
 
 	buffer_add_u8(to, '@');
-	if (is_domain(domain) && local.n + 1 + domain.n <= NAMES_MAX + PREFIX_MAX)
+	if (names_is_domain(domain) && local.n + 1 + domain.n <= NAMES_MAX + PREFIX_MAX)
 		buffer_add(to, domain);
+}
+
+/* The inverse of add_foreign_tree(). PREFIX is that of the namespace. */
+static void show_foreign_tree(const struct names *n, const char *prefix, struct bytes levels, struct bytes domain,
+                              struct buffer *to)
+{
+	const struct bytes top = bytes_sub(levels, 0, bytes_find(levels, '.'));
+
+	buffer_add_str(to, prefix);
+	buffer_add_u8(to, (uint8_t)n->sep);
+	add_external(n, to, top);
+	names_show_domain(n, top, domain, to);
+	add_external(n, to, bytes_from(levels, top.n));
 }
 
 static void to_external(const struct names *n, struct bytes internal, struct buffer *to)
 {
 	struct buffer inbox = { 0 }, encoded = { 0 };
-	struct bytes domain, local = split_domain(names_encode_owner(internal, &encoded), &domain);
+	struct bytes domain, local = names_split_domain(names_encode_owner(internal, &encoded), &domain);
 
 	if (n->is_admin) {
 		if (domain.n > 0 && names_is_deleted(internal, NULL, NULL)) {
@@ -566,7 +442,7 @@ static void to_external(const struct names *n, struct bytes internal, struct buf
 			buffer_add(to, domain);
 		} else if (n->virt && bytes_find(local, '@') < local.n) {
 			add_default_domain(n, local, to);
-		} else if (n->virt && n->default_domain != NULL && bytes_equal_nocase_str(local, "INBOX")) {
+		} else if (n->virt && n->default_domain != NULL && names_begin_with_inbox(local, '.')) {
 			add_default_domain(n, local, to); /* a shared folder, not the administrator's INBOX */
 		}
 		buffer_fini(&encoded);
@@ -576,19 +452,17 @@ static void to_external(const struct names *n, struct bytes internal, struct buf
 	if (bytes_equal(internal, buffer_bytes(&inbox))) {
 		buffer_add_str(to, "INBOX");
 	} else if (names_is_below(internal, buffer_bytes(&inbox))) {
-		if (!n->alt) {
-			buffer_add_str(to, "INBOX");
+		const struct bytes levels = bytes_from(internal, inbox.n + 1);
+
+		if (!n->alt || names_need_alt_prefix(levels, '.')) {
+			buffer_add_str(to, n->alt ? ALT_FOLDERS : "INBOX");
 			buffer_add_u8(to, (uint8_t)n->sep);
 		}
-		add_external(n, to, bytes_from(internal, inbox.n + 1));
-	} else if (n->alt && bytes_starts(local, BYTES_LIT("user."))) {
-		buffer_add_str(to, OTHERS);
-		buffer_add_u8(to, (uint8_t)n->sep);
-		add_external(n, to, bytes_from(local, 5));
+		add_external(n, to, levels);
+	} else if (bytes_starts(local, BYTES_LIT("user."))) {
+		show_foreign_tree(n, names_others_prefix(n), bytes_from(local, 5), domain, to);
 	} else if (n->alt) {
-		buffer_add_str(to, SHARED);
-		buffer_add_u8(to, (uint8_t)n->sep);
-		add_external(n, to, local);
+		show_foreign_tree(n, SHARED, local, domain, to);
 	} else {
 		add_external(n, to, local);
 	}
@@ -624,31 +498,6 @@ const char *names_special_use(const struct names *n, struct bytes internal)
 	}
 	buffer_fini(&inbox);
 	return found;
-}
-
-const char *names_others_prefix(const struct names *n)
-{
-	return n->alt ? OTHERS : "user";
-}
-
-const char *names_shared_prefix(const struct names *n)
-{
-	return n->alt ? SHARED : "";
-}
-
-void names_write_namespace(const struct names *n, struct buffer *to)
-{
-	const char *shared = names_shared_prefix(n);
-
-	if (n->alt)
-		buffer_addf(to, "((\"\" \"%c\")) ", n->sep);
-	else
-		buffer_addf(to, "((\"INBOX%c\" \"%c\")) ", n->sep, n->sep);
-	buffer_addf(to, "((\"%s%c\" \"%c\")) ", names_others_prefix(n), n->sep, n->sep);
-	if (shared[0] != '\0')
-		buffer_addf(to, "((\"%s%c\" \"%c\"))", shared, n->sep, n->sep);
-	else
-		buffer_addf(to, "((\"\" \"%c\"))", n->sep);
 }
 
 struct bytes names_inbox_in(struct arena *a, const struct names *n, struct bytes user)

@@ -30,8 +30,9 @@ struct names_source {
 
 struct names {
 	bool alt, unix_sep, virt, is_admin;
-	bool is_domain_admin; /* see names_allow_domain_admin(); never together with IS_ADMIN */
-	bool is_utf8;         /* external names are UTF-8 (RFC 6855, 9051), not modified UTF-7 */
+	bool is_domain_admin;                   /* see names_allow_domain_admin(); never together with IS_ADMIN */
+	bool is_utf8;                           /* external names are UTF-8 (RFC 6855, 9051), not modified UTF-7 */
+	bool crosses_domains, omits_own_domain; /* `crossdomains` and `crossdomains_onlyother` */
 	char sep;
 	const char *default_domain;  /* users and mailboxes of it have names without a domain; NULL: none. Lent by the
 	                                configuration */
@@ -75,9 +76,12 @@ void names_spell_domain(const struct names *n, struct buffer *user);
 /* Spell the owner's name in INTERNAL, from START on. An encoded one is decoded, unless N's source has it so. */
 void names_spell_internal(const struct names *n, struct buffer *internal, size_t start);
 
-/* Whether N's user can name INTERNAL at all: other domains than his own only an administrator can. What is not visible
- * is not listed: the external form leaves the domain out. */
+/* Whether N's user has a name that leads to INTERNAL. Other mailboxes must not be listed. */
 bool names_is_visible(const struct names *n, struct bytes internal);
+/* Whether INTERNAL is in the domain of N's user and is not deleted. Always true for an administrator. */
+bool names_is_in_own_domain(const struct names *n, struct bytes internal);
+/* Whether mailboxes of other domains can be visible to N's user, who is no administrator. */
+bool names_cross_domains(const struct names *n);
 
 /* Whose a recipient's ADDRESS is, "user", "user@domain", "user+folder@domain" (the domain counts with virtual domains):
  * append the user to USER, and to FOLDER the internal name of the folder, which need not be there. Levels are separated
@@ -123,6 +127,12 @@ bool names_is_in_tree(struct bytes name, struct bytes root);
 /* Append the internal name below which is what the user sees below INTERNAL. With altnamespace his folders stand beside
  * his INBOX, so there it is another one. */
 void names_parent_of_children(const struct names *n, struct bytes internal, struct buffer *to);
+/* The level below which the user sees INTERNAL; part of it. Empty: it is shown at the top. */
+struct bytes names_shown_parent(const struct names *n, struct bytes internal);
+/* Whether a personal folder is shown below "Alt Folders" with altnamespace. LEVELS are those below the INBOX. */
+bool names_need_alt_prefix(struct bytes levels, char separator);
+/* Whether INTERNAL is such a folder whose children are shown elsewhere. */
+bool names_has_no_inferiors(const struct names *n, struct bytes internal);
 
 /* A deleted mailbox is kept under another name until its time is over: user.fred.Work as
  * DELETED.user.fred.Work.67A1B2C3, with the hexadecimal time of its deletion; as Cyrus has it, but for a domain, which

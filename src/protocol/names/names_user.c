@@ -106,7 +106,8 @@ static bool manages_owner_of(const struct names *n, struct bytes internal)
 
 bool names_administers(const struct names *n, struct bytes internal)
 {
-	return n->is_admin || (n->is_domain_admin && names_is_visible(n, internal) && manages_owner_of(n, internal));
+	return n->is_admin ||
+	       (n->is_domain_admin && names_is_in_own_domain(n, internal) && manages_owner_of(n, internal));
 }
 
 bool names_administers_user(const struct names *n, struct bytes inbox)

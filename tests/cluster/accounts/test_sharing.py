@@ -63,7 +63,7 @@ def test_folders_of_a_user(site):
 @pytest.mark.parametrize("words, status, text", [
     ("folder create --user nobody Plans", 1, "does not exist"),
     ("folder delete user/fred", 1, "roost user"),
-    ("acl show absent", 1, "no such mailbox"),
+    ("acl show absent", 1, "Mailbox does not exist"),
     ("acl set user/fred nobody read", 1, "no user nobody"),
     ("acl set user/fred group:nobody read", 1, "no such group"),
     ("acl set user/fred mary edit", 2, "RIGHTS"),

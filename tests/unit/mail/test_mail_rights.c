@@ -26,7 +26,7 @@ static void share_work(const char *identifier, const char *letters)
 {
 	acl_rights_t rights;
 
-	assert_true(acl_rights_parse(bytes_of(letters), &rights));
+	assert_true(acl_rights_parse(NULL, bytes_of(letters), &rights));
 	mail_set_acl(&fx.fred, BYTES_LIT(WORK), bytes_of(identifier), ACL_CHANGE_REPLACE, rights, fixture_done);
 	assert_int_equal(fixture_result(), MAIL_OK);
 }

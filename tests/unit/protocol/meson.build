@@ -1,5 +1,6 @@
 unit_tests = {
   'access': ['imap'],
+  'acl_letters': ['imap'],
   'charset': ['mime'],
   'csync': ['csync'],
   'cyrus_files': ['csync'],
@@ -17,6 +18,7 @@ unit_tests = {
   'jmap_objects': ['jmap'],
   'jmap_push': ['jmap', 'net'],
   'list_ranges': ['imap'],
+  'listed_names': ['imap'],
   'lmtp': ['lmtp'],
   'managesieve': ['managesieve'],
   'mime': ['mime'],

@@ -14,7 +14,7 @@ static acl_rights_t rights_of(const char *letters)
 {
 	acl_rights_t rights;
 
-	assert_true(acl_rights_parse(bytes_of(letters), &rights));
+	assert_true(acl_rights_parse(NULL, bytes_of(letters), &rights));
 	return rights;
 }
 

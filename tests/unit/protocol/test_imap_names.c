@@ -103,10 +103,13 @@ static void names_go_both_ways_as_the_table_says(void **state)
 		{ "", "fred", false, "Other Users/fred/x", "user.fred.x", "x" },
 		{ "", "fred", false, "Shared Folders/news", "news", NULL },
 		{ "", "fred", false, "Other Users", NULL, NULL },
-		/* Shown to Fred these would be another mailbox. */
-		{ "", "fred", false, "Other Users/fred/INBOX", NULL, NULL },
-		{ "", "fred", false, "Other Users/fred/Other Users/bob", NULL, NULL },
-		{ "", "fred", false, "Shared Folders/user/fred/Shared Folders/x", NULL, NULL },
+		/* Without the prefix these would have the name of another mailbox. */
+		{ "", "fred", false, "Other Users/fred/INBOX", "user.fred.INBOX", "Alt Folders/INBOX" },
+		{ "", "fred", false, "Alt Folders/Inbox/x", "user.fred.Inbox.x", NULL },
+		{ "", "fred", false, "Alt Folders/Other Users/bob", "user.fred.Other Users.bob", NULL },
+		{ "", "fred", false, "Alt Folders/Shared Folders", "user.fred.Shared Folders", NULL },
+		{ "", "fred", false, "Alt Folders/Work", "user.fred.Alt Folders.Work", NULL },
+		{ "", "fred", false, "Alt Folders/Alt Folders/Inbox", "user.fred.Alt Folders.Inbox", NULL },
 		{ "", "fred", false, "Shared Folders/user/fred/x", "user.fred.x", "x" },
 		{ "", "fred", false, "a//b", NULL, NULL },
 		{ "", "fred", false, "/a", NULL, NULL },
@@ -321,9 +324,9 @@ static void rights_come_from_entries_negatives_and_ownership(void **state)
 	                 ACL_LOOKUP | ACL_READ | ACL_DELETE_MAILBOX);
 	assert_int_equal(acl_get(BYTES_LIT("bob\tlrcd\t"), BYTES_LIT("bob")),
 	                 ACL_LOOKUP | ACL_READ | ACL_CREATE | ACL_DELETE_MAILBOX | ACL_DELETE | ACL_EXPUNGE);
-	assert_true(acl_rights_parse(BYTES_LIT("lrd"), &r));
+	assert_true(acl_rights_parse(NULL, BYTES_LIT("lrd"), &r));
 	assert_int_equal(r, ACL_LOOKUP | ACL_READ | ACL_DELETE_MAILBOX | ACL_DELETE | ACL_EXPUNGE);
-	assert_false(acl_rights_parse(BYTES_LIT("lz"), &r));
+	assert_false(acl_rights_parse(NULL, BYTES_LIT("lz"), &r));
 	acl_set(&b, acl, BYTES_LIT("bob"), ACL_LOOKUP);
 	assert_int_equal(acl_get(buffer_bytes(&b), BYTES_LIT("bob")), ACL_LOOKUP);
 	buffer_clear(&b);

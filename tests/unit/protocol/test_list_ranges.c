@@ -93,7 +93,7 @@ static const char *list(const struct names *n, const struct imap_command *c, boo
 	static const struct special_uses uses;
 	struct list_range all = { 0 };
 	struct buffer rows = { 0 };
-	const struct list_source source = { &rows, exists, has_children, exists, add_row, &uses };
+	const struct list_source source = { &rows, exists, has_children, exists, add_row, &uses, false };
 	struct list_ranges r = { &all, 1 };
 	struct lister l;
 

@@ -168,6 +168,14 @@ static bool add_push_metadata(struct push *p, const struct csync_value *head, bo
 	return true;
 }
 
+struct bytes receiver_acl(struct receiver *r, struct bytes pushed)
+{
+	struct buffer acl = { 0 };
+
+	acl_write_unambiguous(&acl, r->backend->cfg, pushed, ACL_FROM_CYRUS);
+	return receiver_keep(r, &acl);
+}
+
 static bool plan_push_settings(struct push *p, struct change_list *to)
 {
 	const char *uidl = head_has_letter(p->head, "OPTIONS", 'P') ? config_string(p->r->backend->cfg, "uidl_format")
@@ -181,6 +189,8 @@ static bool plan_push_settings(struct push *p, struct change_list *to)
 	/* Rights that were changed here stay until the source changes its own. */
 	if (p->copy.is_live && p->copy.head != NULL && bytes_equal(csync_get_text(p->copy.head, "ACL"), p->batch.acl))
 		p->batch.acl = p->copy.acl;
+	else
+		p->batch.acl = receiver_acl(p->r, p->batch.acl);
 	if (has_own_mail && p->type != MAILBOX_MAIL)
 		acl_set(&acl, p->batch.acl, BYTES_LIT("anyone"), 0);
 	else

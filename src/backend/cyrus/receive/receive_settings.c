@@ -1,10 +1,7 @@
 /* receive_settings.c - quotas, subscriptions and single annotations. Nothing is removed from what was adopted
  * (receive_remove.c). */
+#include "quota.h"
 #include "receiver_private.h"
-
-static const char *const cyrus_resources[QUOTA_RESOURCES] = {
-	[QUOTA_STORAGE] = "STORAGE", [QUOTA_MESSAGE] = "MESSAGE", [QUOTA_MAILBOX] = "X-NUM-FOLDERS"
-};
 
 void receive_say_quota(struct receiver *r, const struct copy *c)
 {
@@ -17,16 +14,14 @@ void receive_say_quota(struct receiver *r, const struct copy *c)
 /* No limit is a negative one, or none. */
 static struct quota_limits pushed_limits(const struct csync_value *map)
 {
-	static const char *const synonyms[QUOTA_RESOURCES] = {
-		[QUOTA_STORAGE] = "LIMIT", [QUOTA_MESSAGE] = "MESSAGE", [QUOTA_MAILBOX] = "MAILBOX"
-	};
 	struct quota_limits l = { 0 };
 
-	for (size_t i = 0; i < QUOTA_RESOURCES; i++) {
+	for (size_t i = 0; i < QUOTA_ALL_RESOURCES; i++) {
 		uint64_t n = 0;
 
-		l.is_limited[i] = csync_get_number(map, cyrus_resources[i], INT64_MAX, &n) ||
-		                  csync_get_number(map, synonyms[i], INT32_MAX, &n);
+		l.is_limited[i] = csync_get_number(map, quota_cyrus_names[i], INT64_MAX, &n) ||
+		                  csync_get_number(map, i == QUOTA_STORAGE ? "LIMIT" : quota_resource_names[i],
+		                                   INT32_MAX, &n);
 		l.limit[i] = l.is_limited[i] ? n : 0;
 	}
 	return l;
@@ -44,7 +39,7 @@ static bool set_pushed_quota(struct receiver *r, struct bytes root, const struct
 		return true;
 	if (c.id == 0)
 		return receiver_warn(root, "a quota root that is no mailbox here is left out");
-	in.set_quota = (struct intent_set_quota){ c.stored, pushed_limits(map) };
+	in.set_quota = (struct intent_set_quota){ c.stored, pushed_limits(map), true };
 	change_note(&notes, "quota", head_text(r, map, NULL, BYTES_NONE));
 	return copy_check_pushed(r, &c) && receiver_submit(r, partition_of(c.id), &in, c.name, NULL) &&
 	       copy_set(r, &c, &notes);

@@ -121,6 +121,8 @@ bool receiver_locate_server(struct receiver *r, struct bytes name, enum elsewher
 bool receiver_deactivate_at(struct receiver *r, struct bytes name, struct bytes server);
 /* B's content; B is freed. */
 struct bytes receiver_keep(struct receiver *r, struct buffer *b);
+/* The entries that Cyrus has PUSHED, as they are stored here. The result lives as long as that of receiver_keep(). */
+struct bytes receiver_acl(struct receiver *r, struct bytes pushed);
 
 /* receive_command.c: read, do and answer one. */
 void receive_command(struct receiver *r);

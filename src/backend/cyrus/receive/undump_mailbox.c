@@ -167,7 +167,7 @@ bool dump_store_acl(struct receiver *r, const struct dump *d)
 		return false;
 	if (!d->is_written || c.is_live || c.head == NULL)
 		return dump_refuse(r, d, "its dump has not been stored");
-	acl_write_typed(&acl, d->type, buffer_bytes(&d->acl));
+	acl_write_typed(&acl, d->type, receiver_acl(r, buffer_bytes(&d->acl)));
 	in.acl = receiver_keep(r, &acl);
 	in.object_id = c.object_id;
 	in.uidvalidity = c.uidvalidity;

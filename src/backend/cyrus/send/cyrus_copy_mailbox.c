@@ -273,6 +273,8 @@ static void send_change(struct cyrus_copy *c, struct csync_writer *records, stru
 static void apply_local_mailbox(struct cyrus_copy *c, struct copied_mailbox *k, const struct mailbox *m,
                                 struct bytes records)
 {
+	struct buffer acl = { 0 };
+
 	k->recent_uid = recent_stored(c->view, m);
 	cyrus_command(c, "SYNCAPPLY LOCAL_MAILBOX",
 	              bytes_of(arena_printf(&c->batch, "%.*s on its partition %.*s", BYTES_FMT(k->name),
@@ -283,7 +285,9 @@ static void apply_local_mailbox(struct cyrus_copy *c, struct copied_mailbox *k, 
 	csync_put_text(&c->w, "PARTITION", c->partition);
 	if (!mailbox_is_mail(k->acl))
 		csync_put_text(&c->w, "MBOXTYPE", mailbox_type_for_cyrus(mailbox_type_of(k->acl)));
-	csync_put_text(&c->w, "ACL", acl_entries(k->acl));
+	acl_write_unambiguous(&acl, c->backend->cfg, k->acl, ACL_STORED_HERE);
+	csync_put_text(&c->w, "ACL", buffer_bytes(&acl));
+	buffer_fini(&acl);
 	csync_put_number(&c->w, "UIDVALIDITY", k->uidvalidity);
 	csync_put_number(&c->w, "LAST_UID", k->last_uid);
 	csync_put_number(&c->w, "RECENTUID", k->recent_uid < k->last_uid ? k->recent_uid : k->last_uid);

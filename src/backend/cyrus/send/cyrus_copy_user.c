@@ -4,7 +4,9 @@
 #include "clock.h"
 #include "cyrus_fit.h"
 #include "imap_flags.h"
+#include "quota.h"
 #include "view_others.h"
+#include "view_quotas.h"
 #include "view_scripts.h"
 
 /* ---- readers ---- */
@@ -148,19 +150,16 @@ void cyrus_restore_seen(struct cyrus_copy *c)
 
 static void send_quota(struct cyrus_copy *c, struct copied_mailbox *k)
 {
-	static const char *const keys[] = {
-		[QUOTA_STORAGE] = "STORAGE", [QUOTA_MESSAGE] = "MESSAGE", [QUOTA_MAILBOX] = "X-NUM-FOLDERS"
-	};
 	struct buffer limits = { 0 };
 	struct csync_writer w = { .out = &limits, .needs_blank = true };
 	struct quota q;
-	const bool is_root = store_view_quota(c->view, k->name, &q, &c->why) == STORE_OK;
+	const bool is_root = store_view_complete_quota(c->view, k->name, &q, &c->why) == STORE_OK;
 	uint64_t hash;
 
 	/* The protocol has 32 bits for a limit; none is better than a lower one. */
-	for (size_t i = 0; is_root && i < QUOTA_RESOURCES; i++) {
+	for (size_t i = 0; is_root && i < QUOTA_ALL_RESOURCES; i++) {
 		if (q.limits.is_limited[i] && q.limits.limit[i] <= UINT32_MAX)
-			csync_put_number(&w, keys[i], q.limits.limit[i]);
+			csync_put_number(&w, quota_cyrus_names[i], q.limits.limit[i]);
 	}
 	hash = is_root ? map_hash(buffer_bytes(&limits)) | 1 : 0;
 	if (hash != k->quota_hash && !is_root) {

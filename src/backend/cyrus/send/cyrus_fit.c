@@ -12,6 +12,7 @@
 #include "view_find.h"
 #include "view_keywords.h"
 #include "view_others.h"
+#include "view_quotas.h"
 #include "view_scripts.h"
 #include "words.h"
 
@@ -107,8 +108,8 @@ static void fit_mailbox(struct fitting *f, const struct mailbox *m)
 
 	if (!cyrus_fits_name(m->name, mailbox_type_of(m->acl), &why))
 		f->fn(f->arg, true, why.what);
-	if (store_view_quota(f->view, m->name, &q, &why) == STORE_OK) {
-		for (size_t i = 0; i < QUOTA_RESOURCES; i++)
+	if (store_view_complete_quota(f->view, m->name, &q, &why) == STORE_OK) {
+		for (size_t i = 0; i < QUOTA_ALL_RESOURCES; i++)
 			f->high_limits += q.limits.limit[i] > UINT32_MAX;
 	}
 	f->kept += store_view_count_kept(f->view, m->id);

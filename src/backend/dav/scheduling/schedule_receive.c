@@ -238,7 +238,7 @@ bool schedule_is_from_stranger(struct backend *b, struct bytes root, const struc
 {
 	const struct names sender = mail_names(&b->mail, d->sender_name, false);
 
-	return d->is_from_outside || !names_is_visible(&sender, root);
+	return d->is_from_outside || !names_is_in_own_domain(&sender, root);
 }
 
 static const char *examine_message(struct receipt *r)

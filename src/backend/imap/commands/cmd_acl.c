@@ -32,13 +32,13 @@ enum cmd_step cmd_getacl(struct session *s, struct command *cmd)
 		return CMD_DONE;
 	buffer_add_str(&line, "* ACL ");
 	imap_write_mailbox(&line, cmd->c.mailbox, s->user.names.is_utf8);
-	while (acl_next(&acl, &who, &rights)) {
+	while (acl_next_with(s->backend->cfg, &acl, &who, &rights)) {
 		if (rights == 0) /* an imported entry may have no known right */
 			continue;
 		buffer_add_u8(&line, ' ');
 		imap_write_astring(&line, who, false);
 		buffer_add_u8(&line, ' ');
-		acl_rights_write(&line, rights, true);
+		acl_rights_show(&line, s->backend->cfg, rights);
 	}
 	session_send_line(s, &line);
 	return answer_ok(cmd, "done");
@@ -55,16 +55,16 @@ enum cmd_step cmd_myrights(struct session *s, struct command *cmd)
 	buffer_add_str(&line, "* MYRIGHTS ");
 	imap_write_mailbox(&line, cmd->c.mailbox, s->user.names.is_utf8);
 	buffer_add_u8(&line, ' ');
-	acl_rights_write(&line, rights, true);
+	acl_rights_show(&line, s->backend->cfg, rights);
 	session_send_line(s, &line);
 	return answer_ok(cmd, "done");
 }
 
-/* Nothing is tied but to itself; c stands for k, d for x, t and e. */
+/* No right is tied to another one. */
 static void write_grantable(struct buffer *line, acl_rights_t always)
 {
 	if (always != 0)
-		acl_rights_write(line, always, false);
+		acl_rights_write(line, always);
 	else
 		buffer_add_str(line, "\"\"");
 	if ((always & ACL_CREATE) != 0)
@@ -73,7 +73,7 @@ static void write_grantable(struct buffer *line, acl_rights_t always)
 		if ((always & bit) != 0)
 			continue;
 		buffer_add_u8(line, ' ');
-		acl_rights_write(line, bit, false);
+		acl_rights_write(line, bit);
 	}
 	buffer_add_str(line, (always & ACL_CREATE) != 0 ? " d" : " c d");
 }
@@ -118,7 +118,7 @@ enum cmd_step cmd_setacl(struct session *s, struct command *cmd)
 	                                                                 : ACL_CHANGE_REPLACE;
 	acl_rights_t letters;
 
-	if (!acl_rights_parse(bytes_from(text, how != ACL_CHANGE_REPLACE), &letters))
+	if (!acl_rights_parse(s->backend->cfg, bytes_from(text, how != ACL_CHANGE_REPLACE), &letters))
 		return answer_bad(cmd, "a letter that is no right");
 	return change_rights(s, cmd, how, letters);
 }

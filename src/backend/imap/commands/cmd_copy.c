@@ -85,8 +85,8 @@ enum cmd_step cmd_copy(struct session *s, struct command *cmd)
 	uint32_t *index;
 	size_t count;
 
-	if (!selected_resolve(s->selected, &cmd->c.set, cmd->c.is_uid, &cmd->arena, &index, &count))
-		return answer_bad(cmd, "no message of that number");
+	if (!session_messages(s, cmd, &index, &count))
+		return CMD_DONE;
 	if (!session_name(s, cmd, cmd->c.target, &copy.target))
 		return CMD_DONE;
 	if (!s->client.is_repeated &&

@@ -64,7 +64,10 @@ static void mailbox_created(struct client *c, const struct mail_result *r)
 
 enum cmd_step cmd_create(struct session *s, struct command *cmd)
 {
-	struct mail_new_mailbox m = { .special_use = cmd->c.special_use, .is_private = cmd->c.is_private };
+	struct mail_new_mailbox m = { .special_use = cmd->c.special_use,
+		                      .is_private = cmd->c.is_private,
+		                      .with_parents = !cmd->c.is_private &&
+		                                      imap_is_like_cyrus(s->backend->cfg, s->features) };
 
 	if (!placement_is_here(s->user.server, cmd->c.partition, &m.partition))
 		return answer_no(cmd, "CANNOT", "no such server or partition here; a frontend reaches other servers");

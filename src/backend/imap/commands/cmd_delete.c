@@ -1,6 +1,7 @@
 /* DELETE (RFC 3501 section 6.3.4). What is below stays, and keeps the name alive as \NonExistent; but a user's INBOX
  * goes with all that is below it, and only administrators delete that. */
 #include "answer.h"
+#include "cyrus_rules.h"
 #include "mail_mailbox.h"
 #include "selected.h"
 #include "dispatch.h"
@@ -42,5 +43,7 @@ enum cmd_step cmd_delete(struct session *s, struct command *cmd)
 		return CMD_DONE;
 	if (s->client.is_repeated)
 		return delete_mailboxes(s, cmd);
+	if (!cyrus_rules_allow_delete(s, cmd, internal))
+		return CMD_DONE;
 	return user_command(s, cmd, internal, BYTES_NONE, delete_mailboxes);
 }

@@ -404,8 +404,8 @@ enum cmd_step cmd_fetch(struct session *s, struct command *cmd)
 	seqset_resolve(&named, s->selected->last_uid);
 	if (cmd->c.wants_vanished && (s->features & IMAP_F_QRESYNC) == 0)
 		return answer_bad(cmd, "VANISHED needs ENABLE QRESYNC");
-	if (!selected_resolve(s->selected, &cmd->c.set, cmd->c.is_uid, &cmd->arena, &f->index, &f->count))
-		return answer_bad(cmd, "no message of that number");
+	if (!session_messages(s, cmd, &f->index, &f->count))
+		return CMD_DONE;
 	f->wanted.uid = cmd->c.is_uid && (s->features & IMAP_F_UIDONLY) == 0; /* RFC 9586: the UID stands in front */
 	f->wanted.modseq = cmd->c.has_modseq;
 	fetch_answer_want(&f->wanted, cmd->c.items, cmd->c.item_count);

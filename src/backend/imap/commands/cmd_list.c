@@ -136,7 +136,7 @@ static void add_more(struct listing *l, struct bytes external, struct bytes inte
 		buffer_add_str(&l->out, "* MYRIGHTS ");
 		imap_write_mailbox(&l->out, external, l->s->user.names.is_utf8);
 		buffer_add_u8(&l->out, ' ');
-		acl_rights_write(&l->out, rights, true);
+		acl_rights_show(&l->out, l->s->backend->cfg, rights);
 		buffer_add_str(&l->out, "\r\n");
 	}
 	if ((options & LIST_RETURN_STATUS) != 0 && access_grants(MAY_READ, rights))
@@ -325,7 +325,8 @@ enum cmd_step cmd_list(struct session *s, struct command *cmd)
 	struct buffer line = { 0 };
 
 	if (lister_wants_separator(&cmd->c)) {
-		buffer_addf(&line, "* LIST (\\Noselect) \"%c\" \"\"\r\n", s->user.names.sep);
+		buffer_addf(&line, "* %s (\\Noselect) \"%c\" \"\"\r\n", lister_response_name(&cmd->c),
+		            s->user.names.sep);
 		session_send(s, &line);
 		return answer_ok(cmd, "done");
 	}
@@ -339,7 +340,9 @@ enum cmd_step cmd_list(struct session *s, struct command *cmd)
 		l->wants = arena_zalloc(&cmd->arena, sizeof(*l->wants));
 	l->scope = store_view_scope(l->v, &s->user.names, &cmd->arena);
 	mail_special_uses(&s->user.names, l->v, &l->uses);
-	l->source = (struct list_source){ l, exists, has_children, is_selectable, row, &l->uses };
+	l->source = (struct list_source){
+		l, exists, has_children, is_selectable, row, &l->uses, imap_is_like_cyrus(s->backend->cfg, s->features)
+	};
 	lister_init(&l->lister, &s->user.names, &cmd->c, &l->source);
 	l->ranges = list_ranges_of(&l->lister, store_view_find_domains, l->v, &cmd->arena);
 	for (size_t i = 0; i < cmd->c.pattern_count; i++)

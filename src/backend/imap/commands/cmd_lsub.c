@@ -47,24 +47,41 @@ static bool is_subscribed(struct listing *l, struct bytes external)
 	return is;
 }
 
+static bool has_subscription_below(struct listing *l, struct bytes internal)
+{
+	struct view_subscriptions it;
+	struct buffer prefix = { 0 };
+	struct bytes next;
+	bool has;
+
+	names_parent_of_children(&l->s->user.names, internal, &prefix);
+	buffer_add_u8(&prefix, '.');
+	store_view_subscriptions_from(l->v, bytes_of(l->s->identity.user), buffer_bytes(&prefix), &it);
+	has = view_subscriptions_next(&it, &next) && bytes_starts(next, buffer_bytes(&prefix));
+	view_subscriptions_end(&it);
+	buffer_fini(&prefix);
+	return has;
+}
+
 /* With "%" a level above is told for what is below it and does not match itself, once, unless it is subscribed itself.
  */
-static void list_subscription(struct listing *l, struct bytes external)
+static void list_subscription(struct listing *l, struct bytes internal, struct bytes external)
 {
+	const bool is_like_cyrus = imap_is_like_cyrus(l->s->backend->cfg, l->s->features);
 	const struct imap_command *c = &l->cmd->c;
 	struct list_matches matches;
 	size_t n = 0;
 
 	list_match_all(c->mailbox, c->patterns, c->pattern_count, external, l->s->user.names.sep, &matches);
 	if (list_matches_has(&matches, external.n)) {
-		write_row(l, "", external);
+		write_row(l, is_like_cyrus && has_subscription_below(l, internal) ? "\\HasChildren" : "", external);
 		return;
 	}
 	while (list_matches_parent(&matches, external, l->s->user.names.sep, &n)) {
 		struct bytes parent = bytes_sub(external, 0, n);
 
 		if (map_put(&l->told, parent, l) == NULL && !is_subscribed(l, parent))
-			write_row(l, "\\Noselect", parent);
+			write_row(l, is_like_cyrus ? "\\Noselect \\HasChildren" : "\\Noselect", parent);
 	}
 }
 
@@ -82,8 +99,8 @@ static enum cmd_step lsub_step(struct session *s, struct command *cmd)
 	while ((has_more = view_subscriptions_next(&it, &internal)) && !is_over) {
 		buffer_clear(&l->external);
 		names_to_external(&s->user.names, internal, &l->external);
-		if (mail_is_mail_name(l->v, internal))
-			list_subscription(l, buffer_bytes(&l->external));
+		if (names_is_visible(&s->user.names, internal) && mail_is_mail_name(l->v, internal))
+			list_subscription(l, internal, buffer_bytes(&l->external));
 		is_over = clock_mono_ns() > until || session_is_full(s);
 	}
 	buffer_clear(&l->from);

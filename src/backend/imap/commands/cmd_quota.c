@@ -116,6 +116,10 @@ static void was_set(struct client *c, const struct mail_result *r)
 		session_resume(s, answer_no(s->cmd, "NONEXISTENT", "no such quota root"));
 		return;
 	}
+	if (r->error.code == MAIL_CANNOT) {
+		session_resume(s, answer_no(s->cmd, "CANNOT", "ANNOTATION-STORAGE needs a root that is a mailbox"));
+		return;
+	}
 	if (r->error.code != MAIL_OK) {
 		answer_change(c, r);
 		return;
@@ -125,23 +129,25 @@ static void was_set(struct client *c, const struct mail_result *r)
 	          LOG_BYTES("root", in->name), LOG_U64("lsn", r->answer->lsn),
 	          limit_field("max_kb", &in->limits, QUOTA_STORAGE),
 	          limit_field("max_messages", &in->limits, QUOTA_MESSAGE));
-	session_resume(s, s->state == SESSION_ENDING ? CMD_DONE : send_quota(s, s->cmd, in->name));
+	/* Cyrus sends no QUOTA response here. pykolab would take it for the answer to its next GETQUOTA. */
+	if (imap_is_like_cyrus(s->backend->cfg, s->features))
+		answer_change(c, r);
+	else
+		session_resume(s, s->state == SESSION_ENDING ? CMD_DONE : send_quota(s, s->cmd, in->name));
 }
 
 static bool take_settings(const struct imap_command *c, struct quota_limits *l)
 {
-	static const char *const names[QUOTA_RESOURCES] = { "STORAGE", "MESSAGE", "MAILBOX" };
-
 	for (size_t i = 0; i < c->setting_count; i++) {
 		unsigned r = 0;
 
 		if (c->settings[i].is_unlimited) /* like a resource that is not named */
 			continue;
-		while (r < QUOTA_RESOURCES && !bytes_equal_nocase_str(c->settings[i].resource, names[r]))
+		while (r < QUOTA_ALL_RESOURCES &&
+		       !bytes_equal_nocase_str(c->settings[i].resource, quota_resource_names[r]) &&
+		       !bytes_equal_nocase_str(c->settings[i].resource, quota_cyrus_names[r]))
 			r++;
-		if (bytes_equal_nocase_str(c->settings[i].resource, "X-NUM-FOLDERS")) /* Cyrus's older name */
-			r = QUOTA_MAILBOX;
-		if (r == QUOTA_RESOURCES)
+		if (r == QUOTA_ALL_RESOURCES)
 			return false;
 		l->is_limited[r] = true;
 		l->limit[r] = c->settings[i].limit;
@@ -169,7 +175,8 @@ static enum cmd_step set_domain_quota(struct session *s, struct command *cmd, st
 {
 	struct quota_limits l = { 0 };
 
-	if (!take_settings(&cmd->c, &l) || l.is_limited[QUOTA_MESSAGE] || l.is_limited[QUOTA_MAILBOX])
+	if (!take_settings(&cmd->c, &l) || l.is_limited[QUOTA_MESSAGE] || l.is_limited[QUOTA_MAILBOX] ||
+	    l.is_limited[QUOTA_ANNOTATIONS])
 		return answer_no(cmd, "CANNOT", "only STORAGE can be limited for a domain");
 	mail_domain_quota_set(&s->user, domain, l.is_limited[QUOTA_STORAGE] ? &l.limit[QUOTA_STORAGE] : NULL,
 	                      domain_quota_was_set);
@@ -190,7 +197,7 @@ enum cmd_step cmd_setquota(struct session *s, struct command *cmd)
 	if (!mail_quota_may_set(&s->user, root, &e))
 		return answer_error(s, cmd, &e);
 	if (!take_settings(&cmd->c, &limits))
-		return answer_no(cmd, "CANNOT", "STORAGE, MESSAGE and MAILBOX can be limited");
+		return answer_no(cmd, "CANNOT", "STORAGE, MESSAGE, MAILBOX and ANNOTATION-STORAGE can be limited");
 	mail_quota_set(&s->user, root, &limits, was_set);
 	return CMD_WANT_COMMIT;
 }

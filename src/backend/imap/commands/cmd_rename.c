@@ -1,6 +1,7 @@
 /* RENAME (RFC 3501 section 6.3.5). An administrator's RENAME of an INBOX renames its user, and the form with the old
  * name and a server moves the mailboxes there (user_command.h). */
 #include "answer.h"
+#include "cyrus_rules.h"
 #include "dispatch.h"
 #include "mail_mailbox.h"
 #include "placement.h"
@@ -39,5 +40,7 @@ enum cmd_step cmd_rename(struct session *s, struct command *cmd)
 		return answer_no(cmd, "CANNOT", "a mailbox gets another name or another server, not both");
 	if (!mail_rename_is_possible(&s->user, from, to, partition, &e))
 		return answer_error(s, cmd, &e);
+	if (!cyrus_rules_allow_rename(s, cmd, from, to))
+		return CMD_DONE;
 	return user_command(s, cmd, from, to, rename_mailboxes);
 }

@@ -147,8 +147,8 @@ enum cmd_step cmd_store(struct session *s, struct command *cmd)
 	struct mail_error e;
 
 	cmd->state = st;
-	if (!selected_resolve(s->selected, &cmd->c.set, c->is_uid, &cmd->arena, &st->index, &st->count))
-		return answer_bad(cmd, "no message of that number");
+	if (!session_messages(s, cmd, &st->index, &st->count))
+		return CMD_DONE;
 	if (annotates ? s->selected->is_examine : s->selected->is_readonly)
 		return answer_no(cmd, "READ-ONLY", "the mailbox was opened read-only");
 	if (!annotates && !mail_store_is_allowed(s->selected->rights, &change, &e))

@@ -166,6 +166,8 @@ void session_capabilities(struct session *s, struct buffer *to)
 	} else {
 		buffer_addf(to, " " IMAP_CAPABILITIES " APPENDLIMIT=%llu", (unsigned long long)b->limits->max_message);
 		add_event_script_capability(s, to);
+		if (imap_is_like_cyrus(b->cfg, s->features))
+			buffer_add_str(to, " XLIST");
 		if (s->identity.is_proxy)
 			buffer_add_str(to, " XCAUSE XCYRUSIDS XOWNERSEEN XRESUME XPEER XRETRACT XJMAP");
 		if (session_may_replicate(s))

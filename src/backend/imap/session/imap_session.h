@@ -162,6 +162,8 @@ bool session_is_full(const struct session *s);
 bool session_name(struct session *s, struct command *cmd, struct bytes name, struct bytes *internal_r);
 /* The same for the old and the new name of RENAME. */
 bool session_two_names(struct session *s, struct command *cmd, struct bytes *from_r, struct bytes *to_r);
+/* selected_resolve() for the command's set of messages. False: the tagged answer is set. */
+bool session_messages(struct session *s, struct command *cmd, uint32_t **index_r, size_t *count_r);
 /* mail_view() of the session's user. NULL: the tagged answer is set. */
 struct store_view *session_view(struct session *s, struct command *cmd);
 /* Whether the ACL or the name of the selected mailbox has changed, or the user's groups now give other rights there. */

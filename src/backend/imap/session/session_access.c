@@ -1,5 +1,6 @@
 /* session_access.c - names and mailboxes as a session's user may have them: by the ACL of now (RFC 4314). */
 #include "answer.h"
+#include "imap_refusal.h"
 #include "selected.h"
 
 bool session_name(struct session *s, struct command *cmd, struct bytes name, struct bytes *internal_r)
@@ -8,12 +9,10 @@ bool session_name(struct session *s, struct command *cmd, struct bytes name, str
 	struct fault why;
 	bool ok = names_to_internal(&s->user.names, name, &to, &why);
 
-	if (ok) {
+	if (ok)
 		*internal_r = arena_copy(&cmd->arena, buffer_bytes(&to));
-	} else {
-		(void)answer_fault(s, cmd, &why);
-		buffer_add_str(answer_code(cmd), "CANNOT");
-	}
+	else
+		(void)answer_no(cmd, "CANNOT", arena_printf(&cmd->arena, IMAP_INVALID_NAME "%s", why.what));
 	buffer_fini(&to);
 	return ok;
 }
@@ -93,4 +92,32 @@ void session_take_rights(struct session *s)
 			selected_write_flags(s, v, &m);
 	}
 	store_view_close(&v);
+}
+
+/* Cyrus ignores the numbers beyond the last message. */
+static void drop_excess_numbers(struct seqset *set, uint32_t last)
+{
+	seqset_resolve(set, last);
+	while (set->count > 0 && set->ranges[set->count - 1].first > last)
+		set->count--;
+	if (set->count > 0 && set->ranges[set->count - 1].last > last)
+		set->ranges[set->count - 1].last = last;
+}
+
+bool session_messages(struct session *s, struct command *cmd, uint32_t **index_r, size_t *count_r)
+{
+	struct seqset *set = &cmd->c.set;
+
+	if (!cmd->c.is_uid && !set->is_saved && imap_is_like_cyrus(s->backend->cfg, s->features)) {
+		if (s->selected->count > 0)
+			drop_excess_numbers(set, (uint32_t)s->selected->count);
+		if (s->selected->count == 0 || set->count == 0) {
+			(void)answer_no(cmd, NULL, "No matching messages");
+			return false;
+		}
+	}
+	if (selected_resolve(s->selected, set, cmd->c.is_uid, &cmd->arena, index_r, count_r))
+		return true;
+	(void)answer_bad(cmd, "no message of that number");
+	return false;
 }

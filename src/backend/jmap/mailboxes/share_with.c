@@ -55,7 +55,7 @@ json_t *share_with_json(const struct share_scope *t, struct bytes acl)
 	struct bytes identifier;
 	acl_rights_t rights;
 
-	while (acl_next(&acl, &identifier, &rights)) {
+	while (acl_next_with(t->owner->config, &acl, &identifier, &rights)) {
 		const struct bytes id = sharee_id(t, txn, identifier);
 
 		if (id.n > 0)
@@ -155,7 +155,7 @@ static bool write_planned_acl(struct call *c, const struct share_scope *t, struc
 	acl_rights_t rights;
 	bool ok = true;
 
-	while (acl_next(&old, &identifier, &rights)) {
+	while (acl_next_with(t->owner->config, &old, &identifier, &rights)) {
 		struct sharee_change *s = find_sharee_change(p, sharee_id(t, txn, identifier));
 
 		if (s == NULL) {

@@ -43,7 +43,7 @@ static bool consider_folder_alias(void *arg, struct bytes key, const json_t *rec
 {
 	const struct shared_search *s = arg;
 
-	return !names_is_visible(&s->call->task.user.names, json_get_bytes(record, "target")) ||
+	return !names_is_in_own_domain(&s->call->task.user.names, json_get_bytes(record, "target")) ||
 	       add_shared_candidate(arg, alias_of_index_key(key));
 }
 

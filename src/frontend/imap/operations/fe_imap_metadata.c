@@ -74,7 +74,7 @@ static const char *change_refusal(struct fe_imap *s, acl_rights_t rights, struct
 	return NULL;
 }
 
-/* Administrators and other servers can create a folder such as "Other Users", which LIST shows and no command opens. */
+/* Another server can have a mailbox whose name Roost does not accept. */
 static bool is_usable_name(const struct fe_imap *s, struct bytes external)
 {
 	struct names names = s->names;

@@ -9,7 +9,7 @@ from cyrus_murder import available, records
 from mixed_cluster import SCRIPT, add_script, append, ended, mixed  # noqa: F401
 from receiving import mailbox
 from registry import connect
-from roost import ROOST, wait_for
+from roost import ROOST, reload, wait_for
 
 pytestmark = [pytest.mark.older_layout, pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")]
 
@@ -22,8 +22,19 @@ def m(mixed):
     print(mixed.b.tail(12), *[x for d in mixed.members.values() for x in d.text().splitlines() if ".move." in x][-6:], sep="\n")
 
 
+def test_the_status_recommends_deleteright(m):
+    def notices():
+        return {problem["code"] for problem in m.json("status", check=False)["problems"]}
+    assert "deleteright_unset" in notices()
+    for member in m.members.values():
+        reload(member, deleteright="c")
+    assert "deleteright_unset" not in notices()
+    for member in m.members.values():
+        reload(member, deleteright=None)
+
+
 def test_a_user_arrives_with_all_that_he_has(m):
-    m.say("admin", "SETQUOTA user/fred (STORAGE 5000 MESSAGE 900)", add_script("fred", "main", SCRIPT) + " ACTIVE",
+    m.say("admin", "SETQUOTA user/fred (STORAGE 5000 MESSAGE 900 ANNOTATION-STORAGE 40)", add_script("fred", "main", SCRIPT) + " ACTIVE",
           add_script("fred", "parts", 'require "foreverypart";'))
     m.say("fred", "CREATE INBOX/Work", 'CREATE "INBOX/a.b &APw-"', r"CREATE INBOX/Out (USE (\Sent))", "SUBSCRIBE INBOX/Work",
           *(append("INBOX/Work", f"m{i}", r'(\Flagged $Label1) "17-Jul-1996 02:44:25 -0700" ') for i in range(5)),
@@ -44,7 +55,8 @@ def test_a_user_arrives_with_all_that_he_has(m):
     told = m.say("fred", "ENABLE QRESYNC", 'LSUB "" *', 'LIST (SPECIAL-USE) "" *', "GETQUOTAROOT INBOX", "GETACL INBOX/Work",
                  "GETMETADATA INBOX/Work (/private/comment /shared/comment)", "EXAMINE INBOX/Work",
                  "FETCH 1 (ANNOTATION (/comment value.priv))", "UID FETCH 1:5 FLAGS (CHANGEDSINCE 6 VANISHED)", at_cyrus=True)
-    for pattern in ("LSUB .*Work", r"Sent.*INBOX/Out", r"STORAGE \d+ 5000", "MESSAGE . 900", "bob lrs", "mine", "ours", "noted", r"EARLIER\) 2,5"):
+    for pattern in ("LSUB .*Work", r"Sent.*INBOX/Out", r"STORAGE \d+ 5000", "MESSAGE . 900", r"ANNOTATION-STORAGE \d+ 40",
+                    "bob lrs", "mine", "ours", "noted", r"EARLIER\) 2,5"):
         assert re.search(pattern, told), told
     m.assert_moved("fred", before)
 

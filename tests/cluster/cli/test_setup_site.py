@@ -214,6 +214,15 @@ def test_only_a_new_site_gets_strict_revocations(tmp_path):
     assert are_strict() == {False}
 
 
+def test_only_a_new_site_gets_cyruss_delete_right(tmp_path):
+    def have_key():
+        roost("setup", "--dir", tmp_path, "--domain", "example.org", "--host", "a.test", "--files-only")
+        return {"deleteright: c" in f.read_text() for f in tmp_path.glob("hosts/a.test/[abf]*.conf")}
+    assert have_key() == have_key() == {True}
+    edit(tmp_path / "plan", "deleteright c\n", "")
+    assert have_key() == have_key() == {False}
+
+
 def test_only_a_new_site_forgets_deleted_users(tmp_path):
     def forgets():
         roost("setup", "--dir", tmp_path, "--domain", "example.org", "--host", "a.test", "--files-only")

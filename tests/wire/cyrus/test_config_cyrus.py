@@ -21,9 +21,12 @@ def config(tmp_path):
     return on
 
 
-def settings(r):
+def settings(r, added=("deleteright: c", "cyrus_behaviour: yes")):
+    """The converted lines, which must be followed by the ADDED ones."""
     assert r.returncode == 0, r.stderr
-    return "\n".join(line for line in r.stdout.splitlines() if line and line[0] != "#")
+    lines = [line for line in r.stdout.splitlines() if line and line[0] != "#"]
+    assert lines[-len(added):] == list(added)
+    return "\n".join(lines[:-len(added)])
 
 
 @pytest.mark.parametrize("text, want", [
@@ -43,6 +46,22 @@ def test_converted(config, text, want):
     r = config(text)
     assert settings(r) == want
     assert config(r.stdout).stdout == r.stdout
+
+
+def test_the_sites_own_choices_stay(config):
+    assert settings(config("deleteright: d\ncrossdomains: yes"), ["cyrus_behaviour: yes"]) == "deleteright: d\ncrossdomains: yes"
+    assert settings(config("cyrus_behaviour: no"), ["deleteright: c"]) == "cyrus_behaviour: no"
+
+
+@pytest.mark.parametrize("key, same, other, words", [
+    ("delete_unsubscribe", "no", "yes", "a subscription stays"),
+    ("allowallsubscribe", "yes", "no", "may subscribe to any name"),
+    ("altprefix", "Alt Folders", "Elsewhere", "always shown below Alt Folders"),
+    ("internaldate_heuristic", "standard", "receivedheader", "the time of its arrival"),
+])
+def test_a_key_without_effect_says_what_will_differ(config, key, same, other, words):
+    assert words in config(f"{key}: {other}").stdout
+    assert "Roost does this anyway" in config(f"{key}: {same}").stdout
 
 
 def test_the_archive_is_suggested(config):

@@ -48,6 +48,15 @@ def at_cyrus(receiver, command):
     c.close()
 
 
+def test_old_letters_arrive_with_the_least_rights_and_quotas_complete(receiver, s):
+    s.push("user.letters", A, ACL='"ann\tlrd\tfred\tlrc\tpop\tlrswipcda\t-old\td\t"')
+    s.ok("APPLY QUOTA %(ROOT user.letters STORAGE 50 X-ANNOTATION-STORAGE 7)")
+    s.ok("RESTART")
+    with receiver.imap("admin") as admin:
+        assert ok(admin.getacl("user/letters")) == [b"user/letters ann lrted fred lrkc pop lrswipkxteacd -old xted"]
+        assert ok(admin.getquota("user/letters")) == [b"user/letters (STORAGE 0 50 ANNOTATION-STORAGE 0 7)"]
+
+
 def test_who_may_replicate(receiver):
     for user in "fred", "frontend":
         assert Sender(receiver.first, user).ask("GET USER fred") == "NO log in first"

@@ -1,11 +1,14 @@
-"""Forms that tools for Cyrus and Kolab send: patterns in metadata commands, ANNOTATEMORE, -1 as a quota, long chains of NOT."""
+"""Forms that tools for Cyrus and Kolab send: patterns in metadata commands, ANNOTATEMORE, -1 as a quota, long chains of NOT.
+Also the answers that they read."""
 import contextlib
+import datetime
 import re
+import time
 
 import pytest
 
 from imap_commands import no, ok
-from imap_metadata import entries
+from imap_metadata import entries, get
 from mupdate import Mupdate
 
 TYPE = "/vendor/kolab/folder-type"
@@ -115,3 +118,40 @@ def test_a_chain_of_nots(c):
     assert ok(c.cmd("SEARCH " + "NOT " * 98 + "ALL")) == ["* SEARCH 1"]
     assert ok(c.cmd("SEARCH " + "NOT (" * 41 + "ALL" + ")" * 41)) == ["* SEARCH"]
     ok(c.cmd("UNSELECT"))
+
+
+@pytest.mark.parametrize("user, command, words", [
+    ("fred", "SELECT Absent", "[NONEXISTENT] Mailbox does not exist"),
+    ("fred", "DELETE Absent", "[NONEXISTENT] Mailbox does not exist"),
+    ("fred", "APPEND Absent {14+}\r\nSubject: a\r\n\r\n", "[TRYCREATE] Mailbox does not exist"),
+    ("admin", "SETACL user/absent admin c", "[NONEXISTENT] Mailbox does not exist"),
+    ("admin", "CREATE user/fred", "[ALREADYEXISTS] Mailbox already exists"),
+    ("admin", "GETQUOTA user/fred/K", "Quota root does not exist"),
+    ("fred", "CREATE a//b", "[CANNOT] Invalid mailbox name"),
+    ("fred", 'CREATE "Shared Folders/mine"', "[NOPERM] Permission denied"),
+    ("fred", "DUMP INBOX", "[NOPERM] Permission denied"),
+    ("admin", "DUMP user/fred", "[CANNOT] "),
+])
+def test_refusals_have_cyruss_words(session, user, command, words):
+    done = session(user).cmd(command)[1]
+    assert done.startswith("NO ") and words in done
+
+
+def test_utf8_needs_no_quotes(session):
+    c = session("fred")
+    for command in "ENABLE UTF8=ACCEPT", "CREATE Entwürfe", 'STATUS "Entwürfe" (MESSAGES)', "DELETE Entwürfe":
+        ok(c.cmd(command))
+
+
+def test_the_entries_that_cyradm_shows(c):
+    def shown(entry):
+        return get(c, "K/Mail", prefix + entry)[prefix + entry]
+
+    prefix = "/shared/vendor/cmu/cyrus-imapd/"
+    before = time.time()
+    ok(c.cmd('APPEND K/Mail "17-Jul-1996 02:44:25 -0700" {14+}\r\nSubject: a\r\n\r\n'))
+    assert int(before) <= datetime.datetime.strptime(shown("lastupdate").strip(), "%d-%b-%Y %H:%M:%S %z").timestamp() <= time.time()
+    no(c.cmd(f'SETMETADATA K/Mail ({prefix}lastupdate "never")')[1], "Permission denied")
+    assert [shown(entry) for entry in ("duplicatedeliver", "pop3newuidl", "sharedseen")] == ["false", "true", "false"]
+    ok(c.cmd(f'SETMETADATA K/Mail ({prefix}sharedseen "true")'))
+    assert shown("sharedseen") == "true"

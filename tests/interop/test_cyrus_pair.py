@@ -1,15 +1,18 @@
-"""A pair of real Cyrus backends with one configuration, both in the murder at all times; the same with Cyrus's own
+"""A pair of real Cyrus backends with one configuration, both in the murder at all times, as docs/keep-cyrus.md has it; the same with Cyrus's own
 mupdate server, to know how it differs."""
 import re
 
 import pytest
 
+from afternoon import blocks_of
 from cyrus_murder import (MEMBER_ADDRESSES, CyrusMurder, Directory, Follower, available, deliver, message, ok, records)
 from mupdate import Mupdate, state
 from roost import http, wait_for
 
 USERS = ["u1", "u2", "u3", "u4", "u5"]
-ROW = " ".join(f"{member}={address}" for member, address in MEMBER_ADDRESSES.items())
+PAIRING = blocks_of("keep-cyrus.md", "Pair the backends", 8)[0].replace("192.0.2.31", MEMBER_ADDRESSES["backenda1"]).replace(
+    "192.0.2.32", MEMBER_ADDRESSES["backenda2"])
+PROMOTION = blocks_of("keep-cyrus.md", "Fail over", 8)[0].split(" -C ")[0].split()[1:]
 pytestmark = pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")
 
 
@@ -49,7 +52,7 @@ def without_own(path, m, name):
 
 @pytest.fixture(scope="module")
 def directory():
-    d = Directory(**{"servers": "backenda", "members-backenda": ROW}).start()
+    d = Directory(**dict(line.split(": ") for line in PAIRING.splitlines())).start()
     yield d
     d.stop()
 
@@ -125,7 +128,7 @@ def test_the_master_dies_and_the_service_address_moves(directory, cyrus_pair):
     wait_for(lambda: ok(cyrus_pair.a2.imap("u1").select("INBOX")) == [b"5"], "the mail is on both", 40)
 
     def promote():
-        done = directory.roost("promote", "backenda", "backenda2")
+        done = directory.roost(*PROMOTION)
         assert done.returncode == 0, done.stderr
 
     fail_over(cyrus_pair, promote)

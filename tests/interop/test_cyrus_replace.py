@@ -1,4 +1,4 @@
-"""Cyrus's own mupdate server replaced in a running murder, by the very words of docs/migration.md."""
+"""Cyrus's own mupdate server replaced in a running murder, by the very words of docs/keep-cyrus.md."""
 import os
 import re
 import subprocess
@@ -19,8 +19,8 @@ class Page:
     """The section's indented blocks, with the places and addresses of this machine."""
 
     def __init__(self, **places):
-        with open(TOP + "/docs/migration.md") as f:
-            section = f.read().split("\n## Replacing a Cyrus mupdate server\n")[1].split("\n## ")[0]
+        with open(TOP + "/docs/keep-cyrus.md") as f:
+            section = f.read().split("\n## Replace the mupdate server\n")[1].split("\n## ")[0]
         self.blocks = [textwrap.dedent(b) for b in re.findall(r"(?m)(?:^ {8}.*\n)+", section)]
         for a, b in places.items():
             assert any(a in block for block in self.blocks), a

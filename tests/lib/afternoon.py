@@ -27,14 +27,14 @@ cyradm() { command cyradm --norc -w secret --port 143 "$@"; }
 """
 
 
-def blocks_of(heading, indent):
-    section = pathlib.Path(ROOT, "docs/migration.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+def blocks_of(page, heading, indent):
+    section = pathlib.Path(ROOT, "docs", page).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
     return [textwrap.dedent(b) for b in re.findall(r"(?m)(?:^ {%d}.*\n)+" % indent, section)]
 
 
 class Site:
     def __init__(self, users):
-        self.blocks = blocks_of("Replacing a Cyrus mupdate server", 8) + blocks_of("Moving a murder to Roost", 4)
+        self.blocks = blocks_of("keep-cyrus.md", "Replace the mupdate server", 8) + blocks_of("migration.md", "Moving a murder to Roost", 4)
         self.unused, self.daemons, self.haproxy = set(self.blocks), {}, None
         self.dir = scratch.directory("roost-test.")
         self.cyrus = m = CyrusMurder(None, users=users, extra=MORE_KEYS)

@@ -48,6 +48,7 @@ def configuration_blocks(page):
 
 
 BLOCKS = {page.name: blocks for page in sorted(pathlib.Path(TOP, "docs").glob("*.md")) if (blocks := list(configuration_blocks(page.name)))}
+CYRUS_PAGES = "keep-cyrus.md", "migration.md"
 
 
 def value_of(path, key):
@@ -92,7 +93,7 @@ def test_every_block_names_its_files():
     assert [block.place for blocks in BLOCKS.values() for block in blocks if not block.files] == []
 
 
-@pytest.mark.parametrize("page", [page for page in BLOCKS if page != "migration.md"])
+@pytest.mark.parametrize("page", [page for page in BLOCKS if page not in CYRUS_PAGES])
 def test_a_new_site_accepts_the_blocks(tmp_path, page):
     """A block can replace the keys of the page's earlier blocks. It can repeat one of setup's keys only if the page says "Setup writes"."""
     host = new_site(tmp_path)
@@ -121,10 +122,10 @@ def test_a_new_site_accepts_the_blocks(tmp_path, page):
 
 
 def test_the_files_for_a_cyrus_cluster_are_accepted(tmp_path):
-    """These files do not come from setup. The page extends mupdate.conf before the section that creates it, so it is read backwards."""
+    """These files do not come from setup."""
     host = new_site(tmp_path)
     roles = {"mupdate.conf": "mupdate", "follow.conf": "mupdate", "backend.conf": "backend", "frontend.conf": "frontend"}
-    for block in reversed(BLOCKS["migration.md"]):
+    for block in (block for page in CYRUS_PAGES for block in BLOCKS[page]):
         [name] = block.files
         path = host.root / name
         path.touch()

@@ -58,16 +58,15 @@ static bool clean_levels(const struct import_user *u, const struct import_folder
 	return is_same;
 }
 
-/* Not so "Other Users", a second INBOX, or the folder in which a push carries Sieve scripts. */
+/* A push carries Sieve scripts in the folder "#sieve". */
 static bool is_usable_name(struct import_user *u, const char *internal)
 {
-	const char *levels = internal + strlen(u->inbox) + 1;
 	struct buffer back = { 0 };
 	bool ok = names_to_internal(&u->names, bytes_of(import_names_external(u, internal, false)), &back, NULL) &&
 	          bytes_equal_str(buffer_bytes(&back), internal);
 
 	buffer_fini(&back);
-	return ok && strcmp(levels, "#sieve") != 0 && !(u->names.alt && names_need_alt_prefix(bytes_of(levels), '.'));
+	return ok && strcmp(internal + strlen(u->inbox), ".#sieve") != 0;
 }
 
 /* Replace the content of TO by the internal form of LEVELS. False: they end within a character. */
@@ -91,6 +90,8 @@ static bool encode_levels(const struct names *n, struct bytes levels, struct buf
 static char *propose_name(struct import_user *u, const struct import_folder *f, bool *is_same_r)
 {
 	struct buffer levels = { 0 }, encoded = { 0 };
+	struct bytes own;
+	bool collides;
 	char *name;
 
 	*is_same_r = clean_levels(u, f, &levels);
@@ -102,8 +103,11 @@ static char *propose_name(struct import_user *u, const struct import_folder *f, 
 			break;
 		*is_same_r = false;
 	}
-	name = arena_printf(&u->arena, "%s.%.*s", u->inbox, BYTES_FMT(buffer_bytes(&encoded)));
-	if (!is_usable_name(u, name)) {
+	/* What the source shows below "Alt Folders" keeps that name. A plain "Other Users" or a second INBOX cannot. */
+	own = u->names.alt ? names_skip_alt_prefix(buffer_bytes(&encoded), '.') : buffer_bytes(&encoded);
+	collides = u->names.alt && own.n == encoded.n && names_need_alt_prefix(own, '.');
+	name = arena_printf(&u->arena, "%s.%.*s", u->inbox, BYTES_FMT(own));
+	if (collides || !is_usable_name(u, name)) {
 		name = arena_printf(&u->arena, "%s._%.*s", u->inbox, BYTES_FMT(buffer_bytes(&encoded)));
 		*is_same_r = false;
 	}

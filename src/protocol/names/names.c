@@ -160,11 +160,9 @@ static bool personal(const struct names *n, struct bytes external, struct buffer
 		return add_foreign_tree(n, "", rest, to, why);
 	if (bytes_equal_str(external, OTHERS) || bytes_equal_str(external, SHARED))
 		return fault_set(why, FAULT_CLIENT, "\"%.*s\" is not a mailbox", BYTES_FMT(external));
-	if (first_level(n, external, ALT_FOLDERS, false, &rest) && names_need_alt_prefix(rest, n->sep))
-		external = rest;
 	names_inbox(n, n->user, to);
 	buffer_add_u8(to, '.');
-	add_levels(n, to, external);
+	add_levels(n, to, names_skip_alt_prefix(external, n->sep));
 	return true;
 }
 

@@ -131,6 +131,8 @@ void names_parent_of_children(const struct names *n, struct bytes internal, stru
 struct bytes names_shown_parent(const struct names *n, struct bytes internal);
 /* Whether a personal folder is shown below "Alt Folders" with altnamespace. LEVELS are those below the INBOX. */
 bool names_need_alt_prefix(struct bytes levels, char separator);
+/* The levels below the INBOX of the folder that is shown as SHOWN; part of it. */
+struct bytes names_skip_alt_prefix(struct bytes shown, char separator);
 /* Whether INTERNAL is such a folder whose children are shown elsewhere. */
 bool names_has_no_inferiors(const struct names *n, struct bytes internal);
 

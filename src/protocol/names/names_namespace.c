@@ -32,6 +32,14 @@ bool names_need_alt_prefix(struct bytes levels, char separator)
 	return names_begin_with_inbox(rest, separator) || bytes_equal_str(top, OTHERS) || bytes_equal_str(top, SHARED);
 }
 
+struct bytes names_skip_alt_prefix(struct bytes shown, char separator)
+{
+	const bool has_prefix = bytes_equal_str(top_level(shown, separator), ALT_FOLDERS) &&
+	                        names_need_alt_prefix(shown, separator);
+
+	return has_prefix ? bytes_from(shown, sizeof(ALT_FOLDERS)) : shown;
+}
+
 /* Whether INTERNAL is in the user's own tree, and is shown in the alternate namespace. *LEVELS_R follow the INBOX. */
 static bool is_shown_at_top(const struct names *n, struct bytes internal, struct bytes *levels_r)
 {

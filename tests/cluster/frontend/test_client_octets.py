@@ -87,12 +87,13 @@ def test_a_refused_commands_literal_is_not_read_as_commands(murder):
     c.close()
 
 
-def test_no_mailbox_is_made_that_would_be_shown_as_another_one(murder):
+def test_no_mailbox_is_shown_as_another_one(murder):
     c = connect(murder)
     for name in ("Other Users/fred/INBOX", "Other Users/fred/Other Users/bob", "Shared Folders/user/fred/Shared Folders/x"):
-        assert c.cmd(f'CREATE "{name}"')[1].startswith("NO"), name
+        assert c.cmd(f'CREATE "{name}"')[1].startswith("OK"), name
     assert c.cmd('CREATE "Other Users/fred/plain"')[1].startswith("OK")
     lines, _ = c.cmd('LIST "" *')
     names = [line.rsplit(' "/" ', 1)[1].strip('"') for line in lines]
+    assert {"Alt Folders/INBOX", "Alt Folders/Other Users/bob", "Alt Folders/Shared Folders/x"} < set(names), names
     assert "plain" in names and len(names) == len(set(names)), names
     c.close()

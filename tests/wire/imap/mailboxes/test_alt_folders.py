@@ -17,7 +17,7 @@ SHOWN = {"Inbox": "Alt Folders/Inbox", "Inbox/2019": "Alt Folders/Inbox/2019", "
 
 
 def start_cluster():
-    m = Murder(loops=1, sieve=True).start()
+    m = Murder(["fred", "heir"], loops=1, sieve=True).start()
     m.add_frontend(web=True)
     wait_for_level(m)
     admin = m.at("admin")
@@ -72,3 +72,5 @@ def test_jmap_and_an_export_have_them_all(m, tmp_path):
     m.roost("export", "fred", "--maildir", tmp_path / "out")
     top = mailbox.Maildir(tmp_path / "out")
     assert len(top.list_folders()) >= len(SHOWN) and sum(len(top.get_folder(name)) for name in top.list_folders()) == total
+    m.roost("import", "--maildir", tmp_path / "out", "heir")
+    assert rows(m.at("heir").cmd('LIST "" Alt*')) == rows(m.at("fred").cmd('LIST "" Alt*'))

@@ -97,8 +97,10 @@ static enum kv_result read_with_annotations(const struct index_set *set, struct 
 enum store_result check_annotation_quota(struct store_turn *turn, struct bytes name, uint64_t more)
 {
 	struct quota q;
-	const enum store_result result = read_root(turn, read_with_annotations, name, &q);
+	enum store_result result = read_root(turn, index_annotation_bound, name, &q);
 
+	if (result == STORE_OK && quota_is_exceeded_by_annotations(&q, more))
+		result = read_root(turn, read_with_annotations, name, &q);
 	return result == STORE_OK && quota_is_exceeded_by_annotations(&q, more) ? STORE_OVER_QUOTA : result;
 }
 

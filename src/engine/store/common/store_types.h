@@ -89,8 +89,7 @@ enum quota_resource {
 	QUOTA_MESSAGE,
 	QUOTA_MAILBOX,
 	QUOTA_RESOURCES, /* the number of those that a root's record has */
-	/* This one is neither stored nor counted there: see index_annotation_quota(). Its units are those of STORAGE.
-	 */
+	/* Not in a root's record: see index_annotation_quota(). Its units are those of STORAGE. */
 	QUOTA_ANNOTATIONS = QUOTA_RESOURCES,
 	QUOTA_ALL_RESOURCES,
 };

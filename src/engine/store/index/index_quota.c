@@ -269,7 +269,8 @@ static enum kv_result sum_annotations(const struct index_set *set, enum summed w
 	return r;
 }
 
-enum kv_result index_annotation_quota(const struct index_set *set, struct quota *q)
+/* The usage includes the names. */
+static enum kv_result add_annotation_bound(const struct index_set *set, struct quota *q)
 {
 	const struct attribute of = { .user = BYTES_LIT(QUOTA_USER), .name = BYTES_LIT(QUOTA_ANNOTATIONS_NAME) };
 	enum kv_result r = KV_NOT_FOUND;
@@ -284,8 +285,23 @@ enum kv_result index_annotation_quota(const struct index_set *set, struct quota 
 	if (r != KV_OK || !bytes_to_u64(limit, INT64_MAX, &q->limits.limit[QUOTA_ANNOTATIONS]))
 		return r == KV_FAILED ? r : KV_OK;
 	q->limits.is_limited[QUOTA_ANNOTATIONS] = true;
-	r = sum_annotations(set, SUM_ANNOTATIONS, q);
-	return r == KV_OK && q->used[QUOTA_ANNOTATIONS] <= ANNOTATIONS_READ_MAX
+	return sum_annotations(set, SUM_ANNOTATIONS, q);
+}
+
+enum kv_result index_annotation_bound(const struct index_set *set, struct bytes mailbox, struct quota *q_r)
+{
+	struct kv_txn *holder;
+	const enum kv_result r = nearest_root(set, mailbox, q_r, &holder);
+
+	return r == KV_OK ? add_annotation_bound(set, q_r) : r;
+}
+
+enum kv_result index_annotation_quota(const struct index_set *set, struct quota *q)
+{
+	const enum kv_result r = add_annotation_bound(set, q);
+
+	return r == KV_OK && q->limits.is_limited[QUOTA_ANNOTATIONS] &&
+	                       q->used[QUOTA_ANNOTATIONS] <= ANNOTATIONS_READ_MAX
 	               ? sum_annotations(set, SUM_ANNOTATION_VALUES, q)
 	               : r;
 }

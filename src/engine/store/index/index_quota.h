@@ -19,6 +19,8 @@ enum kv_result index_quota_in_use(const struct index_set *set, struct bytes mail
 /* Add the limit QUOTA_ANNOTATIONS to Q, which that function has returned, and its usage if there is such a limit. That
  * takes a walk over the root's mailboxes. The limit is an attribute of the mailbox that has the root's name. */
 enum kv_result index_annotation_quota(const struct index_set *set, struct quota *q);
+/* The nearest root with only that resource, and a usage that may be too high. This reads no annotations. */
+enum kv_result index_annotation_bound(const struct index_set *set, struct bytes mailbox, struct quota *q_r);
 /* Give ROOT these limits, and make it where it does not exist. */
 enum kv_result index_set_quota(struct kv_txn *t, struct bytes root, const struct quota_limits *limits);
 /* The mailbox FROM is TO now: a root of its name goes with it, unless there is one already. */

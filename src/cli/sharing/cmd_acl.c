@@ -134,8 +134,12 @@ static bool check_same_domain(struct acl_command *c, struct bytes folder, struct
 	const struct names names = names_of(a->config, bytes_of(c->who), false);
 
 	if (!names.virt || user_name_is_acl_keyword(names.user) || args_has(a, "--force") ||
-	    names_is_deleted(folder, NULL, NULL) || names_is_visible(&names, folder))
+	    names_is_deleted(folder, NULL, NULL) || names_is_in_own_domain(&names, folder))
 		return true;
+	if (names_is_visible(&names, folder))
+		return strchr(c->who, '@') != NULL ||
+		       fault_set(why, FAULT_CLIENT, "%s is in a domain, so write the user as %s@DOMAIN",
+		                 folder_display(c->f, folder), c->who);
 	return fault_set(why, FAULT_CLIENT,
 	                 "%s cannot see %s, which is in another domain; %s--force sets the rights anyway", c->who,
 	                 folder_display(c->f, folder),

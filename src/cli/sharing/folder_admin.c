@@ -38,6 +38,7 @@ bool folder_parse(struct folder_admin *f, const char *typed, struct bytes *name_
 	ok = owner == NULL || cluster_spell_user(f->args->config, bytes_of(owner), &user, why);
 	names = names_of(f->args->config, buffer_bytes(&user), owner == NULL);
 	names.alt = owner != NULL;
+	names.omits_own_domain = true;
 	names.is_utf8 = true;
 	ok = ok && (owner == NULL || names_check_user(&names, names.user, why)) &&
 	     (names_to_internal(&names, bytes_of(typed), &name, why) || fault_context(why, "%s", typed));

@@ -41,6 +41,8 @@ void mail_set_acl(const struct mail_user *u, struct bytes name, struct bytes ide
 void mail_replace_acl(const struct mail_user *u, struct bytes name, struct bytes old_acl, struct bytes new_acl,
                       mail_done_fn *done);
 bool mail_acl_is_identifier(struct bytes identifier);
+/* The name by which U can change the entry of STORED. It differs for a user of the default domain. */
+struct bytes mail_acl_shown_identifier(const struct mail_user *u, struct bytes stored, struct arena *a);
 /* The rights that IDENTIFIER has in NAME whatever the ACL is. */
 acl_rights_t mail_acl_fixed_rights(const struct mail_user *u, struct bytes name, struct bytes identifier);
 

@@ -25,15 +25,31 @@ bool mail_acl_is_identifier(struct bytes identifier)
 }
 
 /* With virtual domains, users name others of their own domain without it, but ACLs have complete names. */
-static struct bytes complete_identifier(const struct names *n, struct bytes identifier, struct arena *a)
+static bool is_relative_identifier(const struct names *n, struct bytes identifier)
 {
 	const struct bytes name = bytes_from(identifier, identifier.n > 0 && identifier.p[0] == '-');
-	const size_t at = bytes_rfind(n->user, '@');
 
-	if (!n->virt || n->is_admin || at == n->user.n || bytes_find(name, '@') < name.n || name.n == 0 ||
-	    bytes_equal_str(name, "anyone") || bytes_equal_str(name, "anonymous") || acl_is_group(name))
+	return n->virt && !n->is_admin && bytes_find(n->user, '@') < n->user.n && bytes_find(name, '@') == name.n &&
+	       name.n > 0 && !bytes_equal_str(name, "anyone") && !bytes_equal_str(name, "anonymous") &&
+	       !acl_is_group(name);
+}
+
+static struct bytes complete_identifier(const struct names *n, struct bytes identifier, struct arena *a)
+{
+	const struct bytes domain = bytes_from(n->user, bytes_rfind(n->user, '@'));
+
+	if (!is_relative_identifier(n, identifier))
 		return identifier;
-	return bytes_of(arena_printf(a, "%.*s%.*s", BYTES_FMT(identifier), BYTES_FMT(bytes_from(n->user, at))));
+	return bytes_of(arena_printf(a, "%.*s%.*s", BYTES_FMT(identifier), BYTES_FMT(domain)));
+}
+
+struct bytes mail_acl_shown_identifier(const struct mail_user *u, struct bytes stored, struct arena *a)
+{
+	const struct names *n = &u->names;
+
+	if (!n->crosses_domains || n->default_domain == NULL || !is_relative_identifier(n, stored))
+		return stored;
+	return bytes_of(arena_printf(a, "%.*s@%s", BYTES_FMT(stored), n->default_domain));
 }
 
 acl_rights_t mail_acl_fixed_rights(const struct mail_user *u, struct bytes name, struct bytes identifier)

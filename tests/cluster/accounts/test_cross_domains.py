@@ -1,7 +1,7 @@
 """With `crossdomains`, users share folders with other domains. Nothing else crosses the border."""
 import pytest
 
-from imap_commands import append, messages, must, refused, rows
+from imap_commands import acl_of, append, messages, must, refused, rows
 from jmap import Client
 from lmtp_commands import post
 from managesieve import install
@@ -15,6 +15,8 @@ def cluster_with(**more):
     keys = {"virtdomains": "userid", "defaultdomain": "d.org", "defaultacl": "none", **more}
     m = Murder([ANN, BOB, EVE, JOE], {"backenda": ["backenda1"], "backendb": ["backendb1"]}, keys, loops=1, sieve=True).start()
     m.add_frontend(keys, web=True)
+    with open(m.config, "a") as f:
+        f.writelines(f"{key}: {value}\n" for key, value in keys.items())
     wait_for_level(m)
     admin = m.at("admin")
     for user, server in (ANN, "backenda"), (EVE, "backenda"), (BOB, "backendb"), (JOE, "backendb"):
@@ -52,6 +54,17 @@ def test_a_namesake_in_another_domain_has_no_rights(m):
     must(ann, "SETACL Private joe lr")
     for user in BOB, JOE:
         refused(m.at(user), 'EXAMINE "Other Users/ann@a.org/Private"')
+
+
+def test_the_owner_can_revoke_what_a_command_has_granted(m):
+    ann = m.at(ANN)
+    must(ann, "CREATE Lent")
+    assert "joe@DOMAIN" in m.roost("acl", "set", "--user", ANN, "Lent", "joe", "read", status=1)
+    m.roost("acl", "set", "--user", ANN, "Lent", "joe@d.org", "read")
+    assert folders(m.at(JOE)) == {"Notes", "Other Users/ann@a.org/Lent"}
+    assert set(acl_of(ann, "Lent")) == {ANN, "joe@d.org"}
+    must(ann, "DELETEACL Lent joe@d.org")
+    assert folders(m.at(JOE)) == {"Notes"}
 
 
 def test_the_folder_takes_mail_and_subscriptions(m):

@@ -36,7 +36,7 @@ enum cmd_step cmd_getacl(struct session *s, struct command *cmd)
 		if (rights == 0) /* an imported entry may have no known right */
 			continue;
 		buffer_add_u8(&line, ' ');
-		imap_write_astring(&line, who, false);
+		imap_write_astring(&line, mail_acl_shown_identifier(&s->user, who, &cmd->arena), false);
 		buffer_add_u8(&line, ' ');
 		acl_rights_show(&line, s->backend->cfg, rights);
 	}

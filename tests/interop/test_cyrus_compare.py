@@ -31,7 +31,7 @@ def cyrus(murder):
 def furnish(cyrus, user, annotates=True):
     admin = cyrus.imap()
     ok(admin.create(f"user/{user}"))
-    ok(admin.setquota(f"user/{user}", "(STORAGE 5000)"))
+    ok(admin.setquota(f"user/{user}", "(STORAGE 5000 X-ANNOTATION-STORAGE 40)"))
     install(cyrus.ports["sieve"], user, SCRIPT, "rules")
     c = cyrus.imap(user)
     offered = ok(c.capability())[0].decode().split()

@@ -30,8 +30,8 @@ struct quota_command {
 	struct quota_remote remote;
 	struct registry_txn *txn;
 
-	bool is_given[QUOTA_RESOURCES]; /* the limits to change */
-	uint64_t wanted[QUOTA_RESOURCES];
+	bool is_given[QUOTA_ALL_RESOURCES]; /* the limits to change */
+	uint64_t wanted[QUOTA_ALL_RESOURCES];
 
 	struct bytes domain, root; /* the operand is one of these */
 	struct quota_figures figures;
@@ -153,7 +153,7 @@ static bool change_root(struct quota_command *c, struct fault *why)
 {
 	bool differs = false;
 
-	for (size_t i = 0; i < QUOTA_RESOURCES; i++) {
+	for (size_t i = 0; i < QUOTA_ALL_RESOURCES; i++) {
 		if (c->is_given[i] && c->figures.limit[i] != c->wanted[i]) {
 			c->figures.limit[i] = c->wanted[i];
 			differs = true;
@@ -191,6 +191,10 @@ static bool run_for_root(struct quota_command *c, bool changes, struct fault *wh
 		return false;
 	printer_list(c->args->out, "quotas", quota_columns);
 	print_root(c, c->root);
+	if (c->figures.limit[QUOTA_ANNOTATIONS] != QUOTA_NONE)
+		printer_text(c->args->out, "Annotations use %llu of %llu KiB.\n",
+		             (unsigned long long)c->figures.used[QUOTA_ANNOTATIONS],
+		             (unsigned long long)c->figures.limit[QUOTA_ANNOTATIONS]);
 	if (!changes)
 		print_uncounted(c);
 	return true;
@@ -234,7 +238,7 @@ static void note_candidate(void *arg, struct bytes name, struct bytes location, 
 
 static bool has_limit(const struct quota_figures *f)
 {
-	for (size_t i = 0; i < QUOTA_RESOURCES; i++) {
+	for (size_t i = 0; i < QUOTA_ALL_RESOURCES; i++) {
 		if (f->limit[i] != QUOTA_NONE)
 			return true;
 	}
@@ -343,8 +347,8 @@ static bool run_quota_set(const struct args *a, struct fault *why)
 static bool run_quota_remove(const struct args *a, struct fault *why)
 {
 	struct quota_command c = { .args = a,
-		                   .is_given = { true, true, true },
-		                   .wanted = { QUOTA_NONE, QUOTA_NONE, QUOTA_NONE } };
+		                   .is_given = { true, true, true, true },
+		                   .wanted = { QUOTA_NONE, QUOTA_NONE, QUOTA_NONE, QUOTA_NONE } };
 
 	return run_quota(&c, true, why);
 }

@@ -7,6 +7,7 @@
 #include "imap_date.h"
 #include "metadata_pattern.h"
 #include "order.h"
+#include "quota.h"
 
 #define INVENTORY_WINDOW 1000 /* messages in one FETCH; no MESSAGELIMIT is lower */
 #define CYRUS_ENTRIES "/vendor/cmu/cyrus-imapd/"
@@ -240,6 +241,15 @@ static void add_inventory_rights(struct inventory_reader *r, struct bytes who, s
 	buffer_fini(&sorted);
 }
 
+static struct bytes standard_resource_name(const struct imap_value *resource)
+{
+	for (size_t i = 0; i < QUOTA_ALL_RESOURCES; i++) {
+		if (imap_value_is(resource, quota_cyrus_names[i]))
+			return bytes_of(quota_resource_names[i]);
+	}
+	return resource->text;
+}
+
 /* Limits are listed with the folder that is their root. */
 static void add_inventory_quota(struct inventory_reader *r, const struct imap_value *root)
 {
@@ -249,8 +259,7 @@ static void add_inventory_quota(struct inventory_reader *r, const struct imap_va
 	                     !bytes_equal(root->text, r->folder->internal)))
 		return;
 	for (const struct imap_value *v = imap_value_first(root->next); v != NULL; v = imap_value_after(v, 3))
-		inventory_field(&r->fields, "quota ",
-		                imap_value_is(v, "X-NUM-FOLDERS") ? BYTES_LIT("MAILBOX") : v->text,
+		inventory_field(&r->fields, "quota ", standard_resource_name(v),
 		                imap_value_text(imap_value_after(v, 2)));
 }
 

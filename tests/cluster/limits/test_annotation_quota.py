@@ -91,6 +91,9 @@ def test_the_limit_survives_a_failover_a_move_and_roost_quota_set(m, name):
     for words in ("failover", "backenda"), ("quota", "set", name, "5M"), ("user", "move", name, "backendb"):
         m.roost(*words)
         assert_full(c)
+    assert "Annotations use 3 of 4 KiB" in m.roost("quota", "show", name)
+    m.roost("quota", "remove", name)
+    assert figures(c) is None
 
 
 def test_a_namesake_has_no_limit(m, admin, name):

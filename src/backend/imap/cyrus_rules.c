@@ -39,19 +39,22 @@ static bool is_protected(struct session *s, struct store_view *v, const struct m
 	return is;
 }
 
-static bool has_mail_below(struct store_view *v, const struct mailbox *parent)
+static bool has_listed_children(const struct session *s, struct store_view *v, struct bytes parent)
 {
+	struct buffer top = { 0 };
 	struct view_names it;
 	struct bytes name;
 	struct mailbox m;
 	mailbox_id_t id;
 	bool has = false;
 
-	store_view_tree(v, parent->name, &it);
+	names_parent_of_children(&s->user.names, parent, &top);
+	store_view_tree(v, buffer_bytes(&top), &it);
 	while (!has && view_names_next(&it, &name, &id))
-		has = id != parent->id && store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK &&
-		      mailbox_is_mail(m.acl);
+		has = name.n > top.n && store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK &&
+		      mailbox_is_mail(m.acl) && mail_may(&s->user, MAY_LIST, m.name, m.acl);
 	view_names_end(&it);
+	buffer_fini(&top);
 	return has;
 }
 
@@ -94,7 +97,7 @@ bool cyrus_rules_allow_delete(struct session *s, struct command *cmd, struct byt
 	if (is_like_cyrus && !is_granted_deletion(s, &m)) {
 		code = "NOPERM";
 		text = "give yourself the right x with SETACL first";
-	} else if (is_like_cyrus && !names_is_user_root(name) && has_mail_below(v, &m)) {
+	} else if (is_like_cyrus && !names_is_user_root(name) && has_listed_children(s, v, name)) {
 		code = "HASCHILDREN";
 		text = "Mailbox has children, delete those first";
 	} else if (is_protected(s, v, &m)) {

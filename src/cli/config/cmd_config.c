@@ -55,7 +55,7 @@ size_t config_print_problems(const struct config *c, const struct cli_daemon *ro
 	return count;
 }
 
-static void print_line_notice(const struct config_line *l)
+static void print_line_notice(const struct config_line *l, FILE *to)
 {
 	struct fault text; /* for its treatment of control characters */
 
@@ -67,8 +67,8 @@ static void print_line_notice(const struct config_line *l)
 	else
 		return;
 	if (l->number > 0)
-		(void)printf("%s: line %u: ", l->path, l->number);
-	(void)printf("%s\n", text.what);
+		(void)fprintf(to, "%s: line %u: ", l->path, l->number);
+	(void)fprintf(to, "%s\n", text.what);
 }
 
 /* BEFORE: the text of the previous line, which may be this one's warning from an earlier conversion. */
@@ -162,8 +162,8 @@ static int show_config_file(const char *path, const struct cli_daemon *roles, co
 	for (const struct config_line *l = config_first_line(c); l != NULL; l = l->next) {
 		if (converts)
 			print_converted_line(l, before);
-		else
-			print_line_notice(l);
+		if (!converts || l->is_doubtful)
+			print_line_notice(l, converts ? stderr : stdout);
 		before = l->text;
 	}
 	if (converts)

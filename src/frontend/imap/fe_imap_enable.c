@@ -30,7 +30,8 @@ static enum fe_step enable_here(struct fe_imap *s)
 
 	buffer_add_str(&out, "* ENABLED");
 	/* XOWNERSEEN takes effect on every server that has it, but is confirmed only if all do. */
-	imap_write_features(&out, features & ~s->features & capabilities_features(fe_imap_frontend(s)->capabilities));
+	imap_write_features(&out, features & ~s->features &
+	                                  (capabilities_features(fe_imap_frontend(s)->capabilities) | IMAP_F_STANDARD));
 	buffer_add_str(&out, "\r\n");
 	conn_write_buffer(s->conn, &out);
 	enable(s, features);

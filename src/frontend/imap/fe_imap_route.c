@@ -372,7 +372,8 @@ enum fe_step fe_to_quota_root(struct fe_imap *s)
 	                         find_below(s, f.internal, server))
 		return fe_imap_choose(s, server);
 	return fe_imap_reply(s, "NO",
-	                     is_mailbox ? "[NONEXISTENT] no such mailbox" : "[NONEXISTENT] no such quota root");
+	                     is_mailbox || s->cmd.c.verb == IMAP_SETQUOTA ? "[NONEXISTENT] no such mailbox"
+	                                                                  : "[NONEXISTENT] no such quota root");
 }
 
 /* Before anything is copied to another server: why messages may not be taken from the selected mailbox; NULL: they may.

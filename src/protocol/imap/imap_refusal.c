@@ -17,6 +17,7 @@ static const struct refusal_row {
 } refusal_rows[] = {
 	{ "NONEXISTENT", "no such mailbox", MISSING, true },
 	{ "NONEXISTENT", "no such quota root", "Quota root does not exist", true },
+	{ "NONEXISTENT", "no such domain", "Quota root does not exist", false },
 	{ "NONEXISTENT", NULL, MISSING, false },
 	{ "TRYCREATE", "no such mailbox", MISSING, true },
 	{ "ALREADYEXISTS", "there is a mailbox of that name", EXISTING, true },

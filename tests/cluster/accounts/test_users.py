@@ -96,7 +96,7 @@ def test_folders_on_both_servers_are_renamed_and_deleted(murder):
     must(admin, "DELETE user/dana")
     assert not must(admin, 'LIST "" user/dan*')
     assert rights(admin, "news").keys() == {"anyone"}
-    assert "no such" in refused(admin, "DELETE user/dana")
+    assert "Mailbox does not exist" in refused(admin, "DELETE user/dana")
 
 
 @pytest.mark.sanitized

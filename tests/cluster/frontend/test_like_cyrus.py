@@ -122,6 +122,13 @@ def test_a_folder_with_children_or_a_special_use_is_kept(m, c):
         must(c, command)
 
 
+def test_hidden_children_are_not_revealed(m, name):
+    for command in "CREATE a/hidden", "SETACL a bob lx":
+        must(m.at(name), command)
+    must(m.at("bob"), f'DELETE "Other Users/{name}/a"')
+    assert set(listed(m.at(name), "a*")) == {"a/hidden"}
+
+
 def test_the_keys_choose_what_is_protected(m, name):
     c, master = m.at(name), m.wait_master()
     for command in "CREATE a", r"CREATE Out (USE (\Sent))", r"CREATE Spam (USE (\Junk))":
@@ -135,7 +142,8 @@ def test_the_keys_choose_what_is_protected(m, name):
 
 def test_levels_are_listed_only_on_request(m, c, name):
     standard = m.at(name)
-    for command in "ENABLE XSTANDARD", "CREATE l/m/n", "SUBSCRIBE l/m/n", "CREATE l/o", "CREATE l/o/p", "SUBSCRIBE l/o", "SUBSCRIBE l/o/p":
+    assert must(standard, "ENABLE XSTANDARD") == ["* ENABLED XSTANDARD"]
+    for command in "CREATE l/m/n", "SUBSCRIBE l/m/n", "CREATE l/o", "CREATE l/o/p", "SUBSCRIBE l/o", "SUBSCRIBE l/o/p":
         must(standard, command)
     assert set(listed(standard, "l*")) == {"l", "l/m", "l/m/n", "l/o", "l/o/p"}
     assert set(listed(c, "l*")) == {"l/m/n", "l/o", "l/o/p"}

@@ -60,7 +60,8 @@ def test_the_sites_own_choices_stay(config):
     ("internaldate_heuristic", "standard", "receivedheader", "the time of its arrival"),
 ])
 def test_a_key_without_effect_says_what_will_differ(config, key, same, other, words):
-    assert words in config(f"{key}: {other}").stdout
+    converted = config(f"{key}: {other}")
+    assert words in converted.stdout and words in converted.stderr
     assert "Roost does this anyway" in config(f"{key}: {same}").stdout
 
 

@@ -1,5 +1,5 @@
 /* DELETE (RFC 3501 section 6.3.4). What is below stays, and keeps the name alive as \NonExistent; but a user's INBOX
- * goes with all that is below it, and only administrators delete that. */
+ * goes with all that is below it, and only administrators delete that. cyrus_rules.h can refuse more. */
 #include "answer.h"
 #include "cyrus_rules.h"
 #include "mail_mailbox.h"

@@ -113,7 +113,7 @@ static void was_set(struct client *c, const struct mail_result *r)
 	const struct intent_set_quota *in;
 
 	if (r->error.code == MAIL_NO_MAILBOX) {
-		session_resume(s, answer_no(s->cmd, "NONEXISTENT", "no such quota root"));
+		session_resume(s, answer_no(s->cmd, "NONEXISTENT", "no such mailbox"));
 		return;
 	}
 	if (r->error.code == MAIL_CANNOT) {

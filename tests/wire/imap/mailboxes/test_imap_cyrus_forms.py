@@ -127,6 +127,7 @@ def test_a_chain_of_nots(c):
     ("admin", "SETACL user/absent admin c", "[NONEXISTENT] Mailbox does not exist"),
     ("admin", "CREATE user/fred", "[ALREADYEXISTS] Mailbox already exists"),
     ("admin", "GETQUOTA user/fred/K", "Quota root does not exist"),
+    ("admin", "SETQUOTA user/absent (STORAGE 1)", "Mailbox does not exist"),
     ("fred", "CREATE a//b", "[CANNOT] Invalid mailbox name"),
     ("fred", 'CREATE "Shared Folders/mine"', "[NOPERM] Permission denied"),
     ("fred", "DUMP INBOX", "[NOPERM] Permission denied"),

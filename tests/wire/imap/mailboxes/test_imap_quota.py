@@ -116,7 +116,7 @@ def test_malformed(at, command):
 def test_refused(at):
     admin, fred = at("admin"), at()
     assert "NOPERM" in no(fred.cmd("SETQUOTA INBOX (STORAGE 1)")[1])
-    assert no(admin.cmd("SETQUOTA user/fred (ANNOTATION-STORAGE 1)")[1])
+    assert no(admin.cmd("SETQUOTA user/fred (ANNOTATIONS 1)")[1])
     assert no(admin.cmd("SETQUOTA user/fred (STORAGE 1 X-WHAT 1)")[1])
     assert "NONEXISTENT" in no(admin.cmd("SETQUOTA user/nobody (STORAGE 1)")[1])
     assert "NONEXISTENT" in no(admin.cmd("GETQUOTA user/nobody")[1])

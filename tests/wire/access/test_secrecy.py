@@ -94,7 +94,7 @@ FORMS = [
     "APPEND BOX {3+}\r\nx\r\n", 'APPEND INBOX CATENATE (URL "/URL/;UID=1")', "COPY 1 BOX", "MOVE 1 BOX", "REPLACE 1 BOX {3+}\r\nx\r\n",
     "CREATE BOX", "CREATE BOX backenda", "CREATE BOX backendb", "CREATE BOX default", "CREATE BOX second", "CREATE BOX (USE (\\Junk))",
     "CREATE CHILD", "CREATE CHILD backenda", "CREATE CHILD backendb", "CREATE CHILD default", "CREATE CHILD second",
-    "DELETE BOX", "DELETEACL BOX ida", "SETACL BOX mallory lr", "SETACL BOX mallory ?", "GETACL BOX", "LISTRIGHTS BOX ida", 'LISTRIGHTS BOX ""',
+    "DUMP BOX", "DELETE BOX", "DELETEACL BOX ida", "SETACL BOX mallory lr", "SETACL BOX mallory ?", "GETACL BOX", "LISTRIGHTS BOX ida", 'LISTRIGHTS BOX ""',
     "MYRIGHTS BOX", "ESEARCH IN (mailboxes BOX) ALL", "ESEARCH IN (subtree BOX) ALL", "EXAMINE BOX", "SELECT BOX", "STATUS BOX (MESSAGES)",
     'GENURLAUTH "imap://USER@localhost/URL/;UID=1;URLAUTH=anonymous" INTERNAL', "RESETKEY BOX", "RESETKEY BOX UNKNOWN",
     'URLFETCH "imap://USER@localhost/URL/;UID=1;URLAUTH=anonymous:internal:' + "0" * 64 + '"',

@@ -72,5 +72,5 @@ def test_jmap_and_an_export_have_them_all(m, tmp_path):
     m.roost("export", "fred", "--maildir", tmp_path / "out")
     top = mailbox.Maildir(tmp_path / "out")
     assert len(top.list_folders()) >= len(SHOWN) and sum(len(top.get_folder(name)) for name in top.list_folders()) == total
-    m.roost("import", "--maildir", tmp_path / "out", "heir")
+    m.roost("import", "--maildir", tmp_path / "out", "heir", "--state", tmp_path / "state")
     assert rows(m.at("heir").cmd('LIST "" Alt*')) == rows(m.at("fred").cmd('LIST "" Alt*'))

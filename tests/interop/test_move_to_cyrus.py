@@ -24,7 +24,7 @@ def m(mixed):
 
 def test_the_status_recommends_deleteright(m):
     def notices():
-        return {problem["code"] for problem in m.json("status", check=False)["problems"]}
+        return {problem["kind"] for problem in m.json("status", check=False)["health"]["problems"]}
     assert "deleteright_unset" in notices()
     for member in m.members.values():
         reload(member, deleteright="c")

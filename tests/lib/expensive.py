@@ -127,6 +127,7 @@ def imap_commands(run, url):
         write("SETANNOTATION OWN% (" + many('"/vendor/test/{}" ("value.priv" "v")', 999) + ")", "CREATE OWN"),
         read(f"SETQUOTA user/{WRITER} (STORAGE 100000000 MESSAGE 100000000)", user="admin"),
         read(f"RECONSTRUCT user/{READER}/Many", user="admin", expect="NO"),
+        read(f"DUMP user/{READER}/Many", user="admin", expect="NO"),
         read(f"XFERCHECK user/{READER}", user="admin", expect="OK|NO"),
         read(f"XSCRIPTS user/{READER}", user="admin"),
         read(f"XADDSCRIPT user/{WRITER} added{run} {literal(SCRIPT)}", user="admin"),

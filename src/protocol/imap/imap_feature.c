@@ -31,7 +31,7 @@ void imap_write_features(struct buffer *to, unsigned set)
 	}
 }
 
-bool imap_is_like_cyrus(const struct config *config, unsigned features)
+bool imap_is_like_cyrus(const struct config *config, unsigned enabled)
 {
-	return (features & IMAP_F_STANDARD) == 0 && config_switch(config, "cyrus_behaviour");
+	return (enabled & IMAP_F_STANDARD) == 0 && config_switch(config, "cyrus_behaviour");
 }

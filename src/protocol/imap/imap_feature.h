@@ -36,7 +36,7 @@ enum imap_feature {
 unsigned imap_feature_of(struct bytes name);
 /* Append " NAME" for each of FEATURES. */
 void imap_write_features(struct buffer *to, unsigned features);
-/* Whether `cyrus_behaviour` applies to a session that has enabled FEATURES. */
-bool imap_is_like_cyrus(const struct config *config, unsigned features);
+/* Whether `cyrus_behaviour` applies to a session with the features ENABLED. */
+bool imap_is_like_cyrus(const struct config *config, unsigned enabled);
 
 #endif

@@ -20,7 +20,8 @@ static enum store_result set_annotation_limit(struct store_turn *turn, const str
 		.value = bytes_of(arena_printf(a, "%llu", (unsigned long long)in->limits.limit[QUOTA_ANNOTATIONS])),
 		.is_set = in->limits.is_limited[QUOTA_ANNOTATIONS],
 	};
-	struct intent set = { .op = INTENT_ATTRIBUTE, .attribute = { .name = in->name, .changes = { &change, 1 } } };
+	struct intent set = { .op = INTENT_ATTRIBUTE,
+		              .attribute = { .name = in->name, .changes = { .at = &change, .count = 1 } } };
 	struct intent_answer ignored = { 0 };
 	enum store_result result;
 

@@ -180,9 +180,9 @@ static struct intent intent_of(struct delivery *d)
 		return (struct intent){ .op = INTENT_ATTRIBUTE, .attribute = attribute_intent(d) };
 	case WRITE_QUOTA:
 		return (struct intent){ .op = INTENT_SET_QUOTA,
-			                .set_quota = { chance(2) == 0 ? BYTES_LIT(MAILBOX) : other,
-			                               { .is_limited = { false, true, true },
-			                                 .limit = { 0, 1000000 + chance(3), 1000 } } } };
+			                .set_quota = { .name = chance(2) == 0 ? BYTES_LIT(MAILBOX) : other,
+			                               .limits = { .is_limited = { false, true, true },
+			                                           .limit = { 0, 1000000 + chance(3), 1000 } } } };
 	default:
 		return append_intent(d);
 	}

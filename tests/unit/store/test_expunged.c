@@ -221,7 +221,8 @@ static void deleted_mailbox_is_kept_under_another_name(void **state)
 	const struct bytes names[] = { BYTES_LIT("user.fred.no"), BYTES_LIT("user.fred"), BYTES_LIT("user.fred.Work") };
 	const struct quota_limits limits = { .is_limited = { true }, .limit = { 1000 } };
 	struct store *m = open_keeping("aside-m", 3600), *f = open_keeping("aside-f", 3600);
-	struct intent quota = { .op = INTENT_SET_QUOTA, .set_quota = { BYTES_LIT("user.fred"), limits } };
+	struct intent quota = { .op = INTENT_SET_QUOTA,
+		                .set_quota = { .name = BYTES_LIT("user.fred"), .limits = limits } };
 	struct rename_pair back = { .to = BYTES_LIT("user.fred") };
 	struct arena a = { 0 };
 	struct intent purge = { .op = INTENT_PURGE };

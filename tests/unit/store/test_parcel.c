@@ -287,8 +287,9 @@ static void more_life(struct store *s, unsigned *seed)
 	if (rand_r(seed) % 2)
 		(void)do_one(s, (struct intent){
 					.op = INTENT_SET_QUOTA,
-					.set_quota = { BYTES_LIT("user.fred"),
-		                                       { { true }, { 1000000 + (uint64_t)rand_r(seed) % 9 } } } });
+					.set_quota = {
+						.name = BYTES_LIT("user.fred"),
+						.limits = { { true }, { 1000000 + (uint64_t)rand_r(seed) % 9 } } } });
 }
 
 static struct store *again(struct store **s, const char *name, bool rebuilds)
@@ -497,7 +498,7 @@ static void a_single_late_change_arrives(void **state)
 		{ .op = INTENT_DELETE, .delete.name = work },
 		{ .op = INTENT_RENAME, .rename = { &renamed, 1 } },
 		{ .op = INTENT_SET_ACL, .set_acl = { work, BYTES_LIT("fred\tlrs\t"), BYTES_LIT("fred\tlr\t") } },
-		{ .op = INTENT_SET_QUOTA, .set_quota = { work, { { true }, { 1000 } } } },
+		{ .op = INTENT_SET_QUOTA, .set_quota = { .name = work, .limits = { { true }, { 1000 } } } },
 		{ .op = INTENT_SUBSCRIBE, .subscribe = { fred.user, fred.root } },
 		{ .op = INTENT_UNSUBSCRIBE, .subscribe = { fred.user, work } },
 		{ .op = INTENT_APPEND, .append = { &kept, 1, BYTES_LIT("id"), .body = BYTES_LIT("text") } },
@@ -629,10 +630,12 @@ static void tree_settles_where_it_has_room(void **state)
 		do_one(to, (struct intent){ .op = INTENT_DELETE, .delete.name = BYTES_LIT("user.fred.Work") }).result,
 		STORE_OK);
 	(void)do_one(to, create("user"));
-	(void)do_one(to, (struct intent){ .op = INTENT_SET_QUOTA, .set_quota = { BYTES_LIT("user"), one } });
+	(void)do_one(to, (struct intent){ .op = INTENT_SET_QUOTA,
+	                                  .set_quota = { .name = BYTES_LIT("user"), .limits = one } });
 	assert_int_equal(check(to), STORE_OVER_QUOTA);
 	/* Its own limits count, if it has any. */
-	(void)do_one(from, (struct intent){ .op = INTENT_SET_QUOTA, .set_quota = { fred.root, one } });
+	(void)do_one(from,
+	             (struct intent){ .op = INTENT_SET_QUOTA, .set_quota = { .name = fred.root, .limits = one } });
 	assert_int_equal(carry(from, to, 100), 1);
 	assert_int_equal(check(to), STORE_OK);
 	buffer_fini(&root);

@@ -20,7 +20,9 @@ static enum store_result set(struct store *s, const char *root, struct quota_lim
 {
 	struct arena a = { 0 };
 	enum store_result r =
-		run(s, (struct intent){ .op = INTENT_SET_QUOTA, .set_quota = { bytes_of(root), l } }, &a).result;
+		run(s, (struct intent){ .op = INTENT_SET_QUOTA, .set_quota = { .name = bytes_of(root), .limits = l } },
+	            &a)
+			.result;
 
 	arena_fini(&a);
 	return r;

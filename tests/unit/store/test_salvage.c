@@ -651,10 +651,10 @@ static void attributes_of_a_suffix_come_back_where_they_can(void **state)
 
 static struct intent limit(const char *root, uint64_t messages)
 {
-	return (struct intent){
-		.op = INTENT_SET_QUOTA,
-		.set_quota = { bytes_of(root), { .is_limited = { false, true, false }, .limit = { 0, messages, 0 } } }
-	};
+	return (struct intent){ .op = INTENT_SET_QUOTA,
+		                .set_quota = { .name = bytes_of(root),
+		                               .limits = { .is_limited = { false, true, false },
+		                                           .limit = { 0, messages, 0 } } } };
 }
 
 /* Limits that were set alone are set again where nobody has set others since; what an old master took over them is no

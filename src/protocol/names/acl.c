@@ -46,7 +46,10 @@ static void add_entry(struct buffer *to, struct bytes identifier, acl_rights_t r
 
 static void copy_entry(struct buffer *to, struct bytes identifier, struct bytes letters)
 {
-	buffer_addf(to, "%.*s\t%.*s\t", BYTES_FMT(identifier), BYTES_FMT(letters));
+	buffer_add(to, identifier);
+	buffer_add_u8(to, '\t');
+	buffer_add(to, letters);
+	buffer_add_u8(to, '\t');
 }
 
 void acl_write_unambiguous(struct buffer *to, const struct config *config, struct bytes acl, enum acl_origin origin)

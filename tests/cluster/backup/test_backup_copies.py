@@ -207,6 +207,7 @@ def test_the_last_holder_continues_with_its_copy(site):
     site.revive_alone("backenda2")
     site.bring_back("backenda1")
     site.wait_equal()
+    assert "not complete" not in site.run("backup")  # the last one saved the changed configuration
 
 
 def test_the_second_copy_restores_the_cluster_and_refills_the_first(site):

@@ -1,9 +1,10 @@
 """A disk, its inodes or the index's map are used up: mail waits, all else goes on, and deleting brings room back."""
+import shutil
 import subprocess
 
 import pytest
 
-from full_disk import LARGE, Server, use_up
+from full_disk import LARGE, Server, leave, use_up
 from packed_mail import packs
 from roost import ROOST, wait_for
 from tools import roost
@@ -55,6 +56,22 @@ def test_deleting_packed_mail_brings_room_back_on_a_full_disk(small_disk):
         for _ in range(30):  # more than the journal alone could give back
             wait_for(lambda: s.takes(LARGE), "there is room again", 60)
         assert [part[1].endswith(LARGE[-100000:]) for part in ok(c.uid("FETCH", "1:60", "(BODY.PEEK[])"))[::2]] == [True] * 3
+        c.logout()
+
+
+@pytest.mark.parametrize("expunged", ["1:9,11:43", "1:42", "1:22,41:60"], ids=["small-first", "empty-first", "large-first"])
+def test_a_sweep_uses_the_room_of_one_extent_for_the_next(small_disk, expunged):
+    """The two extents have 40 and 20 messages. Those that stay in one of them do not fit in the reserve."""
+    disk = small_disk("32m")
+    with Server(1, [disk], search_index="no", expunge_delay=0) as s:
+        assert s.deliver(LARGE, 60)[1] == 250
+        roost("compact", s.m.first)
+        c = s.m.imap("fred", mailbox="INBOX")
+        leave(disk, 1300000)  # compaction takes its reserve from this
+        ok(c.store(expunged, "+FLAGS.SILENT", r"(\Deleted)"))
+        ok(c.expunge())
+        wait_for(lambda: shutil.disk_usage(str(disk)).free > 35 * len(LARGE), "there is room again", 60)
+        assert [part[1].endswith(LARGE[-100000:]) for part in ok(c.fetch("1:*", "(BODY.PEEK[])"))[::2]] == [True] * 18
         c.logout()
 
 

@@ -74,8 +74,9 @@ struct sweep {
 	lsn_t started_at;
 	lsn_t renewal; /* INDEX_RENEWAL when it began */
 	bool erases, merges;
-	bool has_failed; /* its last step */
-	bool is_blocked; /* by damage, which BLOCKED_WHY describes */
+	bool has_failed;  /* its last step */
+	bool has_skipped; /* an extent in this phase, for lack of space */
+	bool is_blocked;  /* by damage, which BLOCKED_WHY describes */
 	struct fault blocked_why;
 	lsn_t erased_to, merged_to; /* STARTED_AT of the last complete sweep that did so */
 	uint64_t freed;             /* by the store, when the last one began */

@@ -77,9 +77,10 @@ struct sweep_step {
 	size_t rows;
 };
 
+/* After a failure, a step takes only one extent. That may fit on the disk, and make room for the next. */
 static bool has_room(const struct sweep_step *st)
 {
-	return st->has_more && !st->job.is_failed && st->rows < SWEEP_ROWS &&
+	return st->has_more && !st->job.is_failed && st->rows < (st->c->sweep.has_failed ? 1 : SWEEP_ROWS) &&
 	       pack_job_size(&st->job) < st->store->journal.segment_size / 2;
 }
 
@@ -326,10 +327,22 @@ static bool end_sweep(struct compaction *c)
 	return true;
 }
 
+/* A phase that has skipped an extent begins again, and finds only the garbage that is left. */
+static void advance_sweep(struct sweep *w, const struct sweep_step *st)
+{
+	w->at = st->has_more ? st->at : (struct pack_key){ 0 };
+	if (!st->has_more) {
+		w->phase += !w->has_skipped;
+		w->has_skipped = false;
+	}
+}
+
 bool sweep_step(struct store *s, struct compaction *c)
 {
 	struct sweep *w = &c->sweep;
 	struct sweep_step st = { .store = s, .c = c, .at = w->at, .has_more = true };
+	/* An extent that does not fit even alone waits for the room that the others free. */
+	const bool may_skip = w->has_failed && c->lacks_space && w->phase == SWEEP_MESSAGES;
 	bool is_done;
 
 	c->is_held = (removes_messages(w->phase) || w->phase == SWEEP_ERASE) && packs_are_held(s->packs);
@@ -343,11 +356,8 @@ bool sweep_step(struct store *s, struct compaction *c)
 		return false;
 	run_phase(&st, w->phase);
 	w->has_failed = !commit_step(&st, w->phase, &is_done);
-	if (w->has_failed)
-		return false;
-	if (is_done) {
-		w->at = st.has_more ? st.at : (struct pack_key){ 0 };
-		w->phase += !st.has_more;
-	}
-	return true;
+	w->has_skipped |= w->has_failed && may_skip;
+	if (w->has_failed ? may_skip : is_done)
+		advance_sweep(w, &st);
+	return !w->has_failed;
 }

@@ -1,5 +1,5 @@
 /* suspect.h - lets a thread name the input that it is working on, so that a crash or a hang can be attributed to that
- * input, and the input left out afterwards (docs/reference/crashes.md). Any thread, unless stated otherwise. */
+ * input, and the input left out afterwards (docs/reference/cluster.md). Any thread, unless stated otherwise. */
 #ifndef ROOST_BASE_SUSPECT_H
 #define ROOST_BASE_SUSPECT_H
 

@@ -64,7 +64,7 @@ def run(site, *words, status=0):
 
 
 def mailu_options(db):
-    command = re.search(r"^    roost import-site --sql mailu.conf((?:.+\n)+)", read("docs/reference/import-site.md"), re.M)[1]
+    command = re.search(r"^    roost import-site --sql mailu.conf((?:.+\n)+)", read("docs/reference/import.md"), re.M)[1]
     words = shlex.split(command.replace("\\\n", ""))
     return words if db.kind == "postgresql" else [word.replace('"', "").replace("EXTRACT(EPOCH FROM ", "UNIX_TIMESTAMP(") for word in words]
 
@@ -100,7 +100,7 @@ def test_postfixadmin_and_mailu(site):
 
 
 def test_the_query_for_mailu_in_sqlite():
-    query = re.search(r'^    sqlite3 .*? "([^"]+)"', read("docs/reference/import-site.md"), re.M)[1]
+    query = re.search(r'^    sqlite3 .*? "([^"]+)"', read("docs/reference/import.md"), re.M)[1]
     with contextlib.closing(sqlite3.connect(":memory:")) as db:
         db.executescript(MAILU.split(";", 1)[1])
         assert dict(db.execute(query)) == {"m.example": "anything", "n.example": "anything", "@n.example": "@m.example", "@m.example": "cy@m.example",

@@ -1,4 +1,4 @@
-"""Logins that are in flight while a story changes credentials, and the sessions that they open (docs/reference/revocation.md).
+"""Logins that are in flight while a story changes credentials, and the sessions that they open (docs/reference/logins.md).
 
 A login must agree with a version of the model that may have been in force between its beginning and its end."""
 import collections

@@ -28,7 +28,7 @@ def site():
 @pytest.mark.parametrize("heading, path, start, source", [("nginx", "etc/nginx/conf.d/mail.conf", "", "192.0.2.121"),
                                                           ("Caddy", "etc/caddy/Caddyfile", CADDY_OPTIONS, "192.0.2.122")], ids=["nginx", "caddy"])
 def test_the_example_of_the_manual(site, heading, path, start, source):
-    [example] = blocks("reference/proxies.md", heading)
+    [example] = blocks("reference/http.md", heading)
     (site.host.root / path).write_text(start + example)
     site.sh(f"systemctl start {heading.lower()}")
     try:

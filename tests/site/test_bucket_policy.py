@@ -1,4 +1,4 @@
-"""The policy of docs/reference/transfers.md, on a real MinIO in a network that has only loopback."""
+"""The policy of docs/reference/backups.md, on a real MinIO in a network that has only loopback."""
 import base64
 import contextlib
 import hashlib
@@ -22,7 +22,7 @@ from s3 import element, signature
 
 pytestmark = pytest.mark.skipif(not (shutil.which("minio") and shutil.which("rclone")), reason="minio and rclone must be on PATH")
 ADDRESS, BUCKET, REGION = "127.0.0.1:9000", "/mail-backups", "us-east-1"
-POLICY, RECOVERY = blocks("reference/transfers.md", "Protect earlier backups")
+POLICY, RECOVERY = blocks("reference/backups.md", "Protect earlier backups")
 
 
 class Identity:

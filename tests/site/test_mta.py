@@ -1,4 +1,4 @@
-"""The recipes of docs/reference/other-mtas.md, word for word, with Debian's Postfix and Exim in folders of their own."""
+"""The recipes of docs/reference/mta.md, word for word, with Debian's Postfix and Exim in folders of their own."""
 import functools
 import imaplib
 import os
@@ -43,7 +43,7 @@ def copy_of(root):
 
 
 def recipe(mta):
-    section = pathlib.Path(ROOT, "docs/reference/other-mtas.md").read_text().split(f"\n## {mta}\n")[1].split("\n## ")[0]
+    section = pathlib.Path(ROOT, "docs/reference/mta.md").read_text().split(f"\n## {mta}\n")[1].split("\n## ")[0]
     return [textwrap.dedent(block) for block in re.findall(r"(?:^    .*\n)+", section, re.M)]
 
 

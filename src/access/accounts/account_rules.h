@@ -1,5 +1,5 @@
 /* account_rules.h - an account's out-of-office reply and forwarding, which apply beside the user's Sieve script
- * (docs/reference/sieve-delivery.md). Any thread. */
+ * (docs/reference/sieve.md). Any thread. */
 #ifndef ROOST_ACCOUNTS_ACCOUNT_RULES_H
 #define ROOST_ACCOUNTS_ACCOUNT_RULES_H
 

@@ -1,4 +1,4 @@
-/* factors.h - the second factors in the registry, and the rules that require one (docs/reference/factors.md).
+/* factors.h - the second factors in the registry, and the rules that require one (docs/reference/logins.md).
  *
  * An account's factors are the list `factors` in the record of its login, so they follow its password through renames,
  * backups and purges, and a login reads no further record for them. The cluster's administrators in `admins` need no

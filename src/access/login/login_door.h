@@ -1,5 +1,5 @@
 /* login_door.h - keeps people from logging in past the frontends, which alone know all rules about them
- * (docs/reference/administrators.md#strict-logins). */
+ * (docs/reference/logins.md#strict-logins). */
 #ifndef ROOST_LOGIN_LOGIN_DOOR_H
 #define ROOST_LOGIN_LOGIN_DOOR_H
 

@@ -1,5 +1,5 @@
 /* login_origin.h - decides from which addresses, and at which HTTP ports, privileged accounts may log in
- * (docs/reference/administrators.md). */
+ * (docs/reference/logins.md). */
 #ifndef ROOST_LOGIN_LOGIN_ORIGIN_H
 #define ROOST_LOGIN_LOGIN_ORIGIN_H
 

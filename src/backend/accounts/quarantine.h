@@ -1,5 +1,5 @@
 /* quarantine.h - old copies of mailboxes that are neither served nor deleted until an administrator decides
- * (docs/recovery.md). A copy is the mailboxes of one tree on one partition, under hidden names. Any thread. */
+ * (docs/disaster.md). A copy is the mailboxes of one tree on one partition, under hidden names. Any thread. */
 #ifndef ROOST_BACKEND_ACCOUNTS_QUARANTINE_H
 #define ROOST_BACKEND_ACCOUNTS_QUARANTINE_H
 

@@ -1,4 +1,4 @@
-/* outbox.h - the master works off the outboxes of its partitions (sieve_records.h, docs/reference/sieve-delivery.md),
+/* outbox.h - the master works off the outboxes of its partitions (sieve_records.h, docs/reference/sieve.md),
  * in turns of the job queue. */
 #ifndef ROOST_BACKEND_SIEVE_OUTBOX_H
 #define ROOST_BACKEND_SIEVE_OUTBOX_H

@@ -10,7 +10,7 @@
 	{ "min_copies", "B", CONFIG_NUMBER, "1", 1, 8, NULL, KEY_RELOAD,
 	  "LMTP deliveries, and mail for a queue with copies, are deferred until so many in-sync members can store them, also in async mode. Mail that clients store with APPEND, COPY or JMAP is accepted regardless" },
 	{ "queue_takeover_s", "B", CONFIG_NUMBER, "300", 5, 86400, NULL, KEY_RELOAD,
-	  "Seconds of silence from a host after which another one [sends its queued mail](queue.md#copies)" },
+	  "Seconds of silence from a host after which another one [sends its queued mail](mta.md#copies)" },
 	{ "queue_copies", "T", CONFIG_SWITCH, "yes", 0, 0, NULL, KEY_RESTART,
 	  "Whether `roost queue serve-copies` copies this host's queue. Otherwise it only hands mail over and takes it over" },
 	{ "queue_copy_owner", "T", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RESTART,
@@ -20,13 +20,13 @@
 	{ "queue_copy_secret", "T", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RESTART | KEY_PASSWORD,
 	  "Secret of at least 32 characters that encrypts and authenticates those copies, for admin.conf only; the same on all hosts" },
 	{ "slow_member_ms", "B", CONFIG_NUMBER, "200", 0, 60000, NULL, KEY_RELOAD,
-	  "Milliseconds of sustained delay from which a member can count as [slow](slow-members.md); 0: no member counts as slow or flapping" },
+	  "Milliseconds of sustained delay from which a member can count as [slow](cluster.md#slow-and-flapping-members); 0: no member counts as slow or flapping" },
 	{ "slow_member_copies", "B", CONFIG_NUMBER, "2", 1, 8, NULL, KEY_RELOAD,
 	  "Sound copies that must remain for a slow or flapping member to be kept out of the in-sync set; with 1, a pair gives up its second copy for speed" },
 	{ "failover_if_unserved", "B", CONFIG_SWITCH, "yes", 0, 0, NULL, KEY_RELOAD,
-	  "Take over from a master that most frontends [get no service from](outcomes.md#when-the-role-moves)" },
+	  "Take over from a master that most frontends [get no service from](status.md#when-the-role-moves)" },
 	{ "full_disk_grace_s", "B", CONFIG_NUMBER, "15", 0, 1ull << 32, NULL, KEY_RELOAD,
-	  "Seconds for which a master with a full disk warns before it drops kept mail [to make room](partitions.md#disk-space); a full replica keeps its copy for a third of that time; `roost setup` sets 900" },
+	  "Seconds for which a master with a full disk warns before it drops kept mail [to make room](cluster.md#disk-space); a full replica keeps its copy for a third of that time; `roost setup` sets 900" },
 	{ "lease_ms", "B", CONFIG_NUMBER, "1000", 100, MS_MAX, NULL, KEY_RESTART,
 	  "Milliseconds for which a master may act without contact with an in-sync member" },
 
@@ -154,13 +154,13 @@
 
 	/* The mail path */
 	{ "mail_programs_file", "F", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RELOAD | KEY_HOST_FILE,
-	  "List of the programs on this host's mail path, which `roost setup` writes. If it is set, the frontend [checks them and sends probes](mail-path.md)" },
+	  "List of the programs on this host's mail path, which `roost setup` writes. If it is set, the frontend [checks them and sends probes](status.md#the-mail-path)" },
 	{ "mail_probe_interval_s", "F", CONFIG_NUMBER, "60", 1, 3600, NULL, KEY_RELOAD,
 	  "Seconds between these checks" },
 
 	/* The sandbox */
 	{ "sandbox", "MBF", CONFIG_SWITCH, "no", 0, 0, NULL, KEY_RESTART,
-	  "Restrict the daemon to [the system calls and files that it needs](sandbox.md)" },
+	  "Restrict the daemon to [the system calls and files that it needs](isolation.md#the-sandbox)" },
 	{ "sandbox_read_paths", "MBF", CONFIG_WORDS, NULL, 0, 0, NULL, KEY_RESTART,
 	  "Absolute paths of further directories that the daemon may read" },
 	{ "sandbox_write_paths", "MBF", CONFIG_WORDS, NULL, 0, 0, NULL, KEY_RESTART,

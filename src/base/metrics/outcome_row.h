@@ -1,7 +1,7 @@
 /* outcome_row.h - what the recent requests for one service got, and whether its users are served. Pure.
  *
  * The verdict counts users and not requests, so that one busy client cannot outweigh the others.
- * docs/reference/outcomes.md has the rules. */
+ * docs/reference/status.md has the rules. */
 #ifndef ROOST_BASE_OUTCOME_ROW_H
 #define ROOST_BASE_OUTCOME_ROW_H
 

@@ -259,7 +259,7 @@ const struct cli_command roost_export = {
 	               "meanwhile. DIR must be new or empty. It contains a file `INCOMPLETE` until everything is on "
 	               "disk. `roost import` can read the result.",
 	.example = "roost export fred --maildir /srv/out/fred",
-	.manual = "migration.md reference/export.md",
+	.manual = "migration.md reference/import.md",
 	.options = OPTIONS(
 		{ .name = "--maildir", .value = "DIR", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "Write Maildir++ to DIR." },

@@ -1,4 +1,4 @@
-/* export_account.h - the parts of a user's export that are not mail (docs/reference/export.md). A failure stays in X.
+/* export_account.h - the parts of a user's export that are not mail (docs/reference/import.md). A failure stays in X.
  */
 #ifndef ROOST_CLI_EXPORT_ACCOUNT_H
 #define ROOST_CLI_EXPORT_ACCOUNT_H

@@ -1,4 +1,4 @@
-/* export_files.h - the files of `roost export`: Maildir++ as Dovecot reads it, or mboxrd (docs/reference/export.md).
+/* export_files.h - the files of `roost export`: Maildir++ as Dovecot reads it, or mboxrd (docs/reference/import.md).
  * The first failure stays in WHY, and nothing is written after it. What does not fit the format is printed. */
 #ifndef ROOST_VERBS_EXPORT_FILES_H
 #define ROOST_VERBS_EXPORT_FILES_H

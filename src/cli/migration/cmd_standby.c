@@ -259,7 +259,7 @@ const struct cli_command roost_standby = {
 	.description = "Mail that Cyrus sends with `sync_client` is stored as a standby copy, which clients do not "
 	               "see. NAME is an internal name, such as `user.bob`.",
 	.example = "roost standby adopt user.bob",
-	.manual = "migration.md reference/cyrus-replication.md",
+	.manual = "migration.md reference/cyrus.md",
 };
 
 const struct cli_command roost_standby_list = {

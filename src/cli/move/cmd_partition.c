@@ -159,7 +159,7 @@ const struct cli_command roost_partition = {
 	.description = "A partition is a directory in which a member stores mail. It is written as `SERVER!NAME`, "
 	               "which needs quotes in a shell.",
 	.example = "roost partition drain 'backenda!slow' 'backenda!fast'",
-	.manual = "cluster.md reference/partitions.md",
+	.manual = "cluster.md reference/cluster.md",
 };
 
 const struct cli_command roost_partition_list = {

@@ -270,7 +270,7 @@ const struct cli_command roost_queue = {
 	               "match all filters.\n\n"
 	               "The exit status is 3 if a host did not answer or finish. The other hosts have then done their part.",
 	.example = "roost queue",
-	.manual = "troubleshooting.md reference/queue.md",
+	.manual = "troubleshooting.md reference/mta.md",
 	.options = OPTIONS(OPTION_QUEUE_LIMIT, QUEUE_OPTIONS),
 	.config = INSTALLED_ADMIN,
 	.effect = COMMAND_SHOWS,

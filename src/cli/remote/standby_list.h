@@ -1,4 +1,4 @@
-/* standby_list.h - the standby copies that servers have (docs/reference/cyrus-replication.md). All functions block. */
+/* standby_list.h - the standby copies that servers have (docs/reference/cyrus.md). All functions block. */
 #ifndef ROOST_VERBS_STANDBY_LIST_H
 #define ROOST_VERBS_STANDBY_LIST_H
 

@@ -35,7 +35,7 @@ const struct cli_command roost_clock = {
 	.description = "Expiry, erasure and pruning wait while a member's clock has jumped, or disagrees with that of its "
 	               "partner or of the mupdate server. `roost status` reports this.",
 	.example = "roost clock confirm --yes",
-	.manual = "reference/clocks.md",
+	.manual = "reference/cluster.md",
 };
 
 const struct cli_command roost_clock_confirm = {

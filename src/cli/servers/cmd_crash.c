@@ -31,7 +31,7 @@ const struct cli_command roost_crash = {
 	.description = "A message, delivery, script or command on which daemons have crashed or hung twice is left out. "
 	               "`roost status` shows it with its id.",
 	.example = "roost crash retry --all",
-	.manual = "reference/crashes.md",
+	.manual = "reference/cluster.md",
 };
 
 const struct cli_command roost_crash_retry = {

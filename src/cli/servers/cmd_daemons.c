@@ -158,7 +158,7 @@ const struct cli_command roost_login = {
 	               "frontend. SIGTERM stops it; open sessions and deliveries continue.",
 	.example = "systemctl enable --now roost-login\n"
 	           "roost login -C /etc/roost/login.conf",
-	.manual = "reference/login-process.md",
+	.manual = "reference/isolation.md",
 	.options = OPTIONS(OPTION_CONFIG),
 	.effect = COMMAND_LOCAL,
 	.run_with_status = run_daemon,

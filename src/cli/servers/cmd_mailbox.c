@@ -228,7 +228,7 @@ static bool check_against(const struct config *config, const char *server, const
 	if (ok && c.twice > 0)
 		return fault_set(
 			why, FAULT_OPERATOR,
-			"%zu mailboxes are here twice; unless they are being moved, see docs/reference/partitions.md",
+			"%zu mailboxes are here twice; unless they are being moved, see docs/reference/cluster.md",
 			c.twice);
 	return ok && (c.differences == 0 ||
 	              fault_set(why, FAULT_OPERATOR,

@@ -411,7 +411,7 @@ const struct cli_command roost_setup_separate = {
 	               "own, while the site serves. All daemons must run this release. With several hosts it takes two "
 	               "rounds, and prints the commands for the other hosts. It is safe to repeat.",
 	.example = "roost setup separate",
-	.manual = "reference/host-accounts.md",
+	.manual = "reference/isolation.md",
 	.options = OPTIONS(OPTION_SETUP_DIR, OPTION_SETUP_WAIT, OPTION_DRY_RUN, OPTION_CONFLICTS),
 	.effect = COMMAND_LOCAL,
 	.run = run_setup_separate,

@@ -145,5 +145,5 @@ void setup_backends_print_advice(struct setup *s)
 	else if (!s->restricts_backends && s->logins == SETUP_LOGINS_STRICT)
 		(void)puts(
 			"\nThe backends of this site can read and set all passwords. `roost setup --restrict-backends` ends that\n"
-			"(see reference/restricted-backends.md).");
+			"(see reference/isolation.md).");
 }

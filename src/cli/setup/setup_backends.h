@@ -1,4 +1,4 @@
-/* setup_backends.h - restricts the backends of a site (docs/reference/restricted-backends.md). The rules of
+/* setup_backends.h - restricts the backends of a site (docs/reference/isolation.md). The rules of
  * setup_private.h apply. */
 #ifndef ROOST_CLI_SETUP_BACKENDS_H
 #define ROOST_CLI_SETUP_BACKENDS_H

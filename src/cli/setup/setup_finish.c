@@ -94,7 +94,7 @@ static void print_site_summary(struct setup *s, bool is_new)
 	             s->domain);
 	if (s->web == SETUP_BEHIND_PROXY)
 		(void)printf("  - Let your web server forward %s to " SETUP_HTTP_BEHIND_PROXY
-		             " (see reference/proxies.md).\n",
+		             " (see reference/http.md).\n",
 		             name);
 	if (!setup_exists(arena_printf(&s->arena, SETUP_PUBLIC_DIR "/%s/fullchain.pem", name)))
 		(void)printf(

@@ -51,7 +51,7 @@ void setup_logins_print_advice(const struct setup *s)
 	if (s->logins == SETUP_LOGINS_OPEN && s->domain != NULL)
 		(void)puts(
 			"\nThe inner ports of this site serve any address, and admin's password works there without a second\n"
-			"factor. `roost setup --strict-logins` ends that (see reference/administrators.md).");
+			"factor. `roost setup --strict-logins` ends that (see reference/logins.md).");
 	if (s->logins == SETUP_LOGINS_STRICT && s->privileged_networks == NULL)
 		(void)puts(
 			"\nWithout --privileged-networks, the inner ports serve any address. Close them in your firewall.");

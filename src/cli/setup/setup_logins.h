@@ -1,4 +1,4 @@
-/* setup_logins.h - gives a site strict logins (docs/reference/administrators.md#strict-logins). The rules of
+/* setup_logins.h - gives a site strict logins (docs/reference/logins.md#strict-logins). The rules of
  * setup_private.h apply. */
 #ifndef ROOST_CLI_SETUP_LOGINS_H
 #define ROOST_CLI_SETUP_LOGINS_H

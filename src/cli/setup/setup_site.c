@@ -35,7 +35,7 @@ bool setup_site_set_domain(struct setup *s, const char *value, struct fault *why
 	if (s->domain == NULL && s->old_hosts > 0)
 		return fault_set(
 			why, FAULT_CLIENT,
-			"the cluster in %s was set up without a domain; see reference/other-mtas.md and domains.md to add "
+			"the cluster in %s was set up without a domain; see reference/mta.md and domains.md to add "
 			"one, or use another --dir for a new site",
 			s->dir);
 	s->domain = domain;

@@ -91,7 +91,7 @@ const struct cli_command roost_import_site = {
 	.example = "roost import-site --virtual /etc/postfix/virtual --dry-run\n"
 	           "roost import-site --dkim /etc/opendkim/keys\n"
 	           "roost import-site --sql postfixadmin.conf",
-	.manual = "reference/import-site.md",
+	.manual = "reference/import.md",
 	.options = OPTIONS(
 		{ .name = "--virtual", .value = "FILE", .flags = OPTION_REPEATS | OPTION_NOT_EMPTY,
 		  .help = "Read a table in the format of Postfix's virtual(5)." },

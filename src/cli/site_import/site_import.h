@@ -1,4 +1,4 @@
-/* site_import.h - the state and the steps of `roost import-site` (docs/reference/import-site.md).
+/* site_import.h - the state and the steps of `roost import-site` (docs/reference/import.md).
  *
  * All memory is in the run's arena. Each step blocks. It reports the problems of single items and continues, and
  * returns false with WHY only if the run must stop. */

@@ -33,7 +33,7 @@ const struct cli_command roost_test_alert = {
 	.description = "Submits a mail for each address of `alert_to`, as this host's member would. It fails if the MTA "
 	               "does not accept one. To test a mupdate server's settings, give its file with `-C`.",
 	.example = "roost test-alert",
-	.manual = "monitoring.md reference/alerts.md",
+	.manual = "monitoring.md reference/status.md",
 	.options = OPTIONS(OPTION_CONFIG),
 	.config = INSTALLED_MEMBER,
 	.effect = COMMAND_LOCAL,

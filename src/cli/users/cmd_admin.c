@@ -112,7 +112,7 @@ const struct cli_command roost_admin = {
 	               "remain an ordinary user.",
 	.example = "roost admin appoint ann\n"
 	           "roost admin list",
-	.manual = "reference/administrators.md",
+	.manual = "reference/logins.md",
 };
 
 const struct cli_command roost_admin_appoint = {

@@ -297,7 +297,7 @@ const struct cli_command roost_quarantine = {
 	.description = "After a restore, a server may have mailboxes of users who have since been deleted or moved. It "
 	               "keeps them in quarantine, where clients do not see them, until you release or delete them.",
 	.example = "roost quarantine list",
-	.manual = "recovery.md",
+	.manual = "disaster.md",
 };
 
 const struct cli_command roost_quarantine_list = {

@@ -1,4 +1,4 @@
-/* cmd_user_held.c - `roost user blocked` and `roost user confirm`: users who cannot log in (docs/recovery.md). */
+/* cmd_user_held.c - `roost user blocked` and `roost user confirm`: users who cannot log in (docs/disaster.md). */
 #include <stdlib.h>
 #include <string.h>
 
@@ -173,7 +173,7 @@ const struct cli_command roost_user_confirm = {
 	.summary = "Accept a login that was restored from a backup",
 	.operands = "[NAME]",
 	.description = "Accepts the password and the application passwords of a held login, as they were in the backup. "
-	               "A disabled user stays disabled. See recovery.md.",
+	               "A disabled user stays disabled. See disaster.md.",
 	.example = "roost user confirm fred\n"
 	           "roost user confirm --all",
 	.options = OPTIONS(

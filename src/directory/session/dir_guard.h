@@ -1,5 +1,5 @@
 /* dir_guard.h - what `restrict_backends` forbids a server's account to do
- * (docs/reference/restricted-backends.md). On the loop. */
+ * (docs/reference/isolation.md). On the loop. */
 #ifndef ROOST_DIRECTORY_DIR_GUARD_H
 #define ROOST_DIRECTORY_DIR_GUARD_H
 

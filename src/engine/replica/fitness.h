@@ -2,7 +2,7 @@
  *
  * The master judges, and its followers keep a copy of the result, so that the next master continues from it. The result
  * is only advice: the replication core carries it out by its ordinary changes of the configuration.
- * docs/reference/slow-members.md has the rules. */
+ * docs/reference/cluster.md has the rules. */
 #ifndef ROOST_REPLICA_FITNESS_H
 #define ROOST_REPLICA_FITNESS_H
 

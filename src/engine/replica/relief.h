@@ -2,7 +2,7 @@
  *
  * The partner decides, because the master cannot be relied on, and because only the partner knows whether its own disk
  * is the cause. Every member receives all complaints, and so counts the moves for itself.
- * docs/reference/outcomes.md has the rules. */
+ * docs/reference/status.md has the rules. */
 #ifndef ROOST_REPLICA_RELIEF_H
 #define ROOST_REPLICA_RELIEF_H
 

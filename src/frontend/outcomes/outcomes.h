@@ -2,7 +2,7 @@
  *
  * The status reports it, a failing master is replaced because of it, and requests do not wait for a server that it
  * shows to be hopeless. Probes fill in while there is no traffic, and examine a server whose requests have trouble.
- * docs/reference/outcomes.md has the rules. */
+ * docs/reference/status.md has the rules. */
 #ifndef ROOST_FRONTEND_OUTCOMES_H
 #define ROOST_FRONTEND_OUTCOMES_H
 

@@ -1,4 +1,4 @@
-/* mail_path.h - proves that mail can pass through this host (docs/reference/mail-path.md).
+/* mail_path.h - proves that mail can pass through this host (docs/reference/status.md).
  *
  * While mail_programs_file is set, a thread runs rounds. A round checks each program of that file, and sends one probe
  * message each way through Postfix. A probe returns by LMTP, and is relayed to the master of each server. */

@@ -1,5 +1,5 @@
 /* trusted_proxies.h - reverse proxies and webmail that name their clients within the protocol, and are believed because
- * the key `trusted_proxies` lists them (docs/reference/proxies.md). Any thread. */
+ * the key `trusted_proxies` lists them (docs/reference/http.md). Any thread. */
 #ifndef ROOST_NET_TRUSTED_PROXIES_H
 #define ROOST_NET_TRUSTED_PROXIES_H
 

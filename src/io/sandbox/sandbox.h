@@ -1,6 +1,6 @@
 /* sandbox.h - confines a process to the system calls (seccomp) and the files (Landlock) that its role needs.
  *
- * A sandbox cannot be left or widened, and all later threads and children inherit it. docs/reference/sandbox.md
+ * A sandbox cannot be left or widened, and all later threads and children inherit it. docs/reference/isolation.md
  * describes the rules. */
 #ifndef ROOST_SANDBOX_SANDBOX_H
 #define ROOST_SANDBOX_SANDBOX_H

@@ -1,5 +1,5 @@
 /* alerts.h - notifies the operator of lasting problems, by mail and by events, and sends the request to alert_ping_url
- * (docs/reference/alerts.md). A process has one instance. On the main thread, except for the JSON functions. */
+ * (docs/reference/status.md). A process has one instance. On the main thread, except for the JSON functions. */
 #ifndef ROOST_ADMIN_ALERTS_H
 #define ROOST_ADMIN_ALERTS_H
 

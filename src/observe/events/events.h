@@ -1,6 +1,6 @@
 /* events.h - log events go to a webhook and to an OpenTelemetry collector, under the names of RFC 5423.
  *
- * Nobody who logs waits for a receiver. What is promised: docs/reference/webhook.md. There is one set of senders in a
+ * Nobody who logs waits for a receiver. What is promised: docs/reference/trace.md. There is one set of senders in a
  * process. On the main thread, but for events_metrics(). */
 #ifndef ROOST_EVENTS_EVENTS_H
 #define ROOST_EVENTS_EVENTS_H

@@ -1,4 +1,4 @@
-/* csync_value.h - the values of Cyrus's replication protocol (docs/reference/cyrus-replication.md). Every function
+/* csync_value.h - the values of Cyrus's replication protocol (docs/reference/cyrus.md). Every function
  * takes NULL for a value that is missing. */
 #ifndef ROOST_CSYNC_VALUE_H
 #define ROOST_CSYNC_VALUE_H

@@ -1,4 +1,4 @@
-/* cyrus_files.h - the files that Cyrus sends in UNDUMP (docs/reference/cyrus-undump.md). Pure. Results live in A or are
+/* cyrus_files.h - the files that Cyrus sends in UNDUMP (docs/reference/cyrus.md). Pure. Results live in A or are
  * views of FILE, and are no larger than a fixed multiple of it. False: WHY says what is wrong, and where. */
 #ifndef ROOST_CSYNC_CYRUS_FILES_H
 #define ROOST_CSYNC_CYRUS_FILES_H

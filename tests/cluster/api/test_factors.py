@@ -1,4 +1,4 @@
-"""Second factors on two frontends, and the changes for which a cookie is not enough (docs/reference/factors.md)."""
+"""Second factors on two frontends, and the changes for which a cookie is not enough (docs/reference/logins.md)."""
 import contextlib
 import shutil
 

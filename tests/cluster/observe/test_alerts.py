@@ -1,4 +1,4 @@
-"""The operator gets one mail when a problem has lasted, and one at its end (docs/reference/alerts.md). A round takes one second here."""
+"""The operator gets one mail when a problem has lasted, and one at its end (docs/reference/status.md). A round takes one second here."""
 import contextlib
 import email
 import email.policy

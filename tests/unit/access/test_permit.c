@@ -1,4 +1,4 @@
-/* test_permit.c - crosses each kind of access with each way to lose it (docs/reference/revocation.md). */
+/* test_permit.c - crosses each kind of access with each way to lose it (docs/reference/logins.md). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

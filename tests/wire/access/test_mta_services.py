@@ -1,4 +1,4 @@
-"""SMTP logins by Dovecot's authentication protocol, and the socketmap of a site without `virtdomains` (docs/reference/other-mtas.md)."""
+"""SMTP logins by Dovecot's authentication protocol, and the socketmap of a site without `virtdomains` (docs/reference/mta.md)."""
 import contextlib
 import re
 import socket

@@ -101,7 +101,7 @@ def test_other_hosts_need_tls_and_are_throttled(m):
 @pytest.mark.older_layout("api")
 @pytest.mark.parametrize("protocol, path", [("http", PATH), ("jmap", "/.well-known/jmap")], ids=["api", "jmap"])
 def test_streams_share_the_limit_on_failures(own_murder, protocol, path):  # noqa: F811
-    """With a login process, concurrent requests to the API can exceed the limit (docs/reference/login-process.md)."""
+    """With a login process, concurrent requests to the API can exceed the limit (docs/reference/isolation.md)."""
     def request(name, password):
         return c.request(path, ("authorization", basic(name, password)["Authorization"]))
 

@@ -1,4 +1,4 @@
-/* receiver.h - the receiving end of Cyrus's replication (docs/reference/cyrus-replication.md), for a session that has
+/* receiver.h - the receiving end of Cyrus's replication (docs/reference/cyrus.md), for a session that has
  * logged in at the csync port or the IMAP port. On the client's loop. */
 #ifndef ROOST_BACKEND_RECEIVE_RECEIVER_H
 #define ROOST_BACKEND_RECEIVE_RECEIVER_H

@@ -1,4 +1,4 @@
-/* undump.h - the XFER of a Cyrus without X-REPLICATION (docs/reference/cyrus-undump.md). Its files are turned into the
+/* undump.h - the XFER of a Cyrus without X-REPLICATION (docs/reference/cyrus.md). Its files are turned into the
  * values of replication, and stored by the commands of that. The rules of receiver_private.h hold. */
 #ifndef ROOST_BACKEND_RECEIVE_UNDUMP_H
 #define ROOST_BACKEND_RECEIVE_UNDUMP_H

@@ -1,4 +1,4 @@
-/* cyrus_fit.h - what of a user, or a shared tree, a Cyrus server has no place for (docs/reference/export.md). */
+/* cyrus_fit.h - what of a user, or a shared tree, a Cyrus server has no place for (docs/reference/import.md). */
 #ifndef ROOST_BACKEND_TO_CYRUS_CYRUS_FIT_H
 #define ROOST_BACKEND_TO_CYRUS_CYRUS_FIT_H
 

@@ -271,7 +271,7 @@ static void on_drained(struct conn *c, void *arg)
 	session_run(s);
 }
 
-/* Cyrus looks for these words, in this order, to choose the index that it sends (docs/reference/cyrus-undump.md). */
+/* Cyrus looks for these words, in this order, to choose the index that it sends (docs/reference/cyrus.md). */
 #define GREETING_FOR_CYRUS "a server ready for mailboxes of Cyrus IMAP 3.12.x, Cyrus IMAP 2.5.x and v2.3.10"
 
 static void greet(struct session *s)

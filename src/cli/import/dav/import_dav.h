@@ -1,4 +1,4 @@
-/* import_dav.h - the import of calendars and address books by CalDAV and CardDAV (docs/reference/import-data.md). */
+/* import_dav.h - the import of calendars and address books by CalDAV and CardDAV (docs/reference/import.md). */
 #ifndef ROOST_CLI_IMPORT_DAV_H
 #define ROOST_CLI_IMPORT_DAV_H
 

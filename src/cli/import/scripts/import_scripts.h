@@ -1,4 +1,4 @@
-/* import_scripts.h - the import of Sieve scripts (docs/reference/import-data.md). */
+/* import_scripts.h - the import of Sieve scripts (docs/reference/import.md). */
 #ifndef ROOST_CLI_IMPORT_SCRIPTS_H
 #define ROOST_CLI_IMPORT_SCRIPTS_H
 

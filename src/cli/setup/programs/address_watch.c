@@ -334,7 +334,7 @@ const struct cli_command roost_setup_watch_address = {
 	               "in keepalived. It also gives keepalived the other hosts' addresses, and runs the hook. The unit "
 	               "`roost-address` runs it.",
 	.example = "roost setup watch-address",
-	.manual = "reference/service-address.md",
+	.manual = "reference/balancers.md",
 	.options = OPTIONS({ .name = "--once", .help = "Write keepalived's files once, and exit." }),
 	.effect = COMMAND_LOCAL,
 	.run = run_watch_address,

@@ -27,7 +27,7 @@ struct site_program {
 	/* Runs after the files are installed, and before the unit starts. May be NULL. */
 	bool (*prepare)(struct setup *s, const struct site_program *p, struct fault *why);
 	const char *address; /* that accepts connections once it has started; NULL: the state of the unit shows that */
-	const char *check;   /* "NAME ADDRESS", by which the frontend checks it (docs/reference/mail-path.md) */
+	const char *check;   /* "NAME ADDRESS", by which the frontend checks it (docs/reference/status.md) */
 };
 
 #define PROGRAM_FILES(...) ((const struct program_file[]){ __VA_ARGS__, { 0 } })

@@ -1,4 +1,4 @@
-/* site_address.h - the service address in the plan and in a host's folder (docs/reference/service-address.md). The
+/* site_address.h - the service address in the plan and in a host's folder (docs/reference/balancers.md). The
  * rules of setup_private.h apply. */
 #ifndef ROOST_CLI_SETUP_SITE_ADDRESS_H
 #define ROOST_CLI_SETUP_SITE_ADDRESS_H

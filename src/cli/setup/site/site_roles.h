@@ -1,4 +1,4 @@
-/* site_roles.h - an account for each role (docs/reference/host-accounts.md). Backends keep the account roost, so no
+/* site_roles.h - an account for each role (docs/reference/isolation.md). Backends keep the account roost, so no
  * mail changes its owner. The rules of setup_private.h apply. */
 #ifndef ROOST_CLI_SETUP_SITE_ROLES_H
 #define ROOST_CLI_SETUP_SITE_ROLES_H

@@ -1,4 +1,4 @@
-"""Mail as people and their programs write it: what is shown of it, and what is found (docs/reference/messages.md)."""
+"""Mail as people and their programs write it: what is shown of it, and what is found (docs/reference/rfcs.md)."""
 import base64
 import quopri
 

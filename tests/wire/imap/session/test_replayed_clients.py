@@ -1,5 +1,5 @@
 """The conversations of mail programs, through a frontend. They are replayed from sources, not captured from the programs:
-docs/reference/clients.md names the sources, and the steps that none confirms.
+docs/internals/clients.md names the sources, and the steps that none confirms.
 
 Each IMAP conversation runs twice: with all folders on one server, and with Sent and Trash on another than the INBOX."""
 import base64

@@ -113,7 +113,6 @@ year: deps-test all
 
 bench: deps all
 	@packaging/install-deps bench
-	@bench/run
 	@bench/directory
 	@bench/replication
 	@bench/fill

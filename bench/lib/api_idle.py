@@ -1,4 +1,4 @@
-"""The part of bench/api that compares a frontend's memory for idle HTTP/1.1 and IMAP connections. bench/api-idle runs it alone."""
+"""The part of bench/api that compares a frontend's memory for idle HTTP/1.1 and IMAP connections."""
 import base64
 import contextlib
 import pathlib

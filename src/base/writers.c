@@ -8,7 +8,7 @@
 #include "alloc.h"
 #include "resources.h"
 
-/* bench/README.md, "Where one writer is the limit" */
+/* bench/figures/cost.md, "Where one writer is the limit" */
 #define CORES_OF_A_WRITER 4
 /* The other half of a member's partitions is left for further disks. */
 #define CHOSEN_MAX (WRITERS_MAX / 2)

@@ -28,5 +28,6 @@ layer_sources += files(
   'sieve_vacation.c',
   'sieve_values.c',
   'sieve_variables.c',
+  'trigram_index.c',
 )
 layer_deps = [dep_pcre2, dep_utf8proc, dep_xxhash]

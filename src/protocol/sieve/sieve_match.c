@@ -1,13 +1,24 @@
 /* sieve_match.c - match types and comparators (RFC 5228 section 2.7, RFC 4790 section 9, RFC 5051, RFC 5231,
  * RFC 6134). */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <utf8proc.h>
 
+#include "alloc.h"
 #include "sieve_run_private.h"
+#include "trigram_index.h"
 #include "utf8.h"
 
-#define SHORT_VALUE 128 /* up to here a plain loop searches fastest */
+#define SHORT_VALUE 128             /* up to here a plain loop searches fastest */
+#define MIN_INDEXED_SEARCHES 4      /* an index costs about as much as three searches */
+#define MAX_INDEX_BYTES (16u << 20) /* for the texts of one run; further texts are searched without an index */
+
+/* A text in which :contains searches, possibly in several tests. */
+struct searched_text {
+	size_t searches;
+	struct trigram_index *index;
+};
 
 static inline uint8_t folded(uint8_t c, bool ignores_case)
 {
@@ -79,6 +90,23 @@ static bool has_substring(struct sieve_state *r, struct bytes value, struct byte
 	has = bytes_search_lower(value, buffer_bytes(&lower)) < value.n;
 	buffer_fini(&lower);
 	return has;
+}
+
+static bool contains(struct sieve_match *m, struct bytes value, const struct trigram_index *index, struct bytes key)
+{
+	const bool ignores_case = m->node->comparator == EXT_CASEMAP;
+	struct bytes piece;
+
+	if (index == NULL)
+		return sieve_spend(m->run, (value.n + key.n) / 8) && has_substring(m->run, value, key, ignores_case);
+	sieve_spend(m->run, value.n / TRIGRAM_BLOCK + key.n / 8);
+	for (size_t cursor = 0; (piece = trigram_index_next(index, key, &cursor)).n > 0;) {
+		if (!sieve_spend(m->run, piece.n / 8))
+			return false;
+		if (has_substring(m->run, piece, key, ignores_case))
+			return true;
+	}
+	return false;
 }
 
 /* Take a character off TEXT and append its form for i;unicode-casemap. A byte that is not valid UTF-8 is Latin-1. */
@@ -238,12 +266,10 @@ static bool match_key(struct sieve_match *m, struct bytes value, struct bytes ke
                       struct bytes *captures)
 {
 	const struct sieve_node *n = m->node;
-	const bool reads_value = (n->tags & (TAG(CONTAINS) | TAG(LIST))) != 0 || n->comparator == EXT_NUMERIC;
+	const bool reads_value = HAS_TAG(n, LIST) || n->comparator == EXT_NUMERIC;
 
 	if (!sieve_spend(m->run, ((reads_value ? value.n : 0) + key.n) / 8))
 		return false;
-	if (HAS_TAG(n, CONTAINS))
-		return has_substring(m->run, value, key, n->comparator == EXT_CASEMAP);
 	if (HAS_TAG(n, MATCHES))
 		return match_wildcards(m->run, n->comparator, value, key, captures);
 	if (HAS_TAG(n, REGEX))
@@ -269,6 +295,43 @@ static void restore_captures(struct sieve_state *r, struct bytes *captures, stru
 	}
 }
 
+/* Counts the test's searches in VALUE. Returns an index of it once that pays, and otherwise NULL. */
+static const struct trigram_index *index_of(struct sieve_match *m, struct searched_text *t, struct bytes value)
+{
+	struct sieve_state *r = m->run;
+
+	t->searches += m->keys.count;
+	if (t->index == NULL && t->searches >= MIN_INDEXED_SEARCHES &&
+	    r->index_bytes + trigram_index_size(value) <= MAX_INDEX_BYTES && sieve_spend(r, value.n / 8)) {
+		r->index_bytes += trigram_index_size(value);
+		t->index = trigram_index_new(value);
+	}
+	return t->index;
+}
+
+static struct searched_text *lasting_text(struct sieve_state *r, struct bytes value)
+{
+	const struct bytes key = bytes_make(&value, sizeof(value));
+	struct searched_text *t = map_get(&r->texts, key);
+
+	if (t == NULL) {
+		t = must_calloc(1, sizeof(*t));
+		map_put(&r->texts, key, t);
+	}
+	return t;
+}
+
+static void free_text(void *t)
+{
+	free(((struct searched_text *)t)->index);
+	free(t);
+}
+
+void sieve_match_forget_texts(struct sieve_state *r)
+{
+	map_fini_with(&r->texts, free_text);
+}
+
 static void match_keys(struct sieve_match *m, struct bytes original)
 {
 	struct sieve_state *r = m->run;
@@ -278,20 +341,27 @@ static void match_keys(struct sieve_match *m, struct bytes original)
 	struct buffer mapped_value = { 0 }, mapped_key = { 0 };
 	const struct bytes value = is_mapped ? map_text(r, &mapped_value, original, false) : original;
 	struct bytes *variables = r->frame->captures, captures[SIEVE_CAPTURES];
+	struct searched_text temporary = { 0 };
+	const struct trigram_index *index = NULL;
 
+	if (HAS_TAG(n, CONTAINS) && value.n >= TRIGRAM_BLOCK / 2)
+		index = index_of(m, m->has_lasting_values && !is_mapped ? lasting_text(r, value) : &temporary, value);
 	for (size_t i = 0; i < m->keys.count && !m->is_found && sieve_is_ok(r); i++) {
 		struct bytes key = is_mapped ? map_text(r, &mapped_key, m->keys.at[i], HAS_TAG(n, MATCHES))
 		                             : m->keys.at[i];
 
 		if (sets_captures)
 			memset(captures, 0, sizeof(captures));
-		m->is_found = match_key(m, value, key, i, captures);
+		m->is_found = HAS_TAG(n, CONTAINS) ? contains(m, value, index, key)
+		                                   : match_key(m, value, key, i, captures);
 		if (m->is_found && sets_captures) {
 			if (is_mapped)
 				restore_captures(r, captures, original, value);
 			memcpy(variables, captures, sizeof(captures));
 		}
 	}
+	r->index_bytes -= temporary.index != NULL ? trigram_index_size(value) : 0;
+	free(temporary.index);
 	buffer_fini(&mapped_value);
 	buffer_fini(&mapped_key);
 }

@@ -172,6 +172,7 @@ static bool run_body(struct sieve_state *r, const struct sieve_node *n)
 
 	if (end == 0 || !has_body(r))
 		return false;
+	m.has_lasting_values = true;
 	if (HAS_TAG(n, RAW)) {
 		sieve_match_offer(&m, raw_body(r, r->parts[0].mime));
 		return sieve_match_end(&m);

@@ -126,6 +126,7 @@ enum sieve_outcome sieve_run(const struct sieve_script *const *scripts, size_t c
 	run_closing_script(&r, count);
 	map_fini(&r.notified);
 	map_fini(&r.lists);
+	sieve_match_forget_texts(&r);
 	*result_r = (struct sieve_result){ .failed_script = r.script };
 	if (sieve_is_ok(&r))
 		*result_r = (struct sieve_result){ r.actions, r.action_count, r.memories, r.memory_count, 0 };

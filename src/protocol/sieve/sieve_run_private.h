@@ -61,6 +61,8 @@ struct sieve_state {
 	struct map globals;            /* as a frame's variables */
 	struct map included, notified; /* sets */
 	struct map lists;              /* name -> struct sieve_members */
+	struct map texts;              /* a struct bytes of the body -> its searches (sieve_match.c) */
+	size_t index_bytes;            /* that their indexes take */
 	struct sieve_regex_memory *regex_memory;
 	struct sieve_old_notice *old_notices; /* of the draft "notify", the newest first */
 
@@ -131,6 +133,7 @@ struct sieve_match {
 	const struct sieve_regex **regexes;
 	size_t count;
 	bool is_found;
+	bool has_lasting_values; /* they stay in place and unchanged until the run ends */
 };
 struct sieve_match sieve_match_begin(struct sieve_state *r, const struct sieve_node *n);
 /* True: no further value is needed. */
@@ -139,6 +142,8 @@ bool sieve_match_offer(struct sieve_match *m, struct bytes value);
 bool sieve_match_end(struct sieve_match *m);
 /* All three for one VALUE, which :count counts unless it is empty. */
 bool sieve_match_one(struct sieve_state *r, const struct sieve_node *n, struct bytes value);
+/* Frees the indexes when the run ends. */
+void sieve_match_forget_texts(struct sieve_state *r);
 
 /* sieve_regex.c: CAPTURES may be NULL. */
 bool sieve_regex_match(struct sieve_state *r, const struct sieve_regex *x, struct bytes value,

@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 
 #include <cmocka.h>
 
@@ -319,6 +320,47 @@ static void deep_mail_costs_steps_at_each_level(void **state)
 	expect(TEXT("%s%s", repeated("foreverypart {", 9), repeated("}", 9)), "error: too many steps");
 }
 
+/* The words begin near the boundaries of the index's blocks. Half of them have another last letter than the text. */
+static void many_words_are_found_as_one_is(void **state)
+{
+	static const char *const comparators[] = { "i;ascii-casemap", "i;octet", "i;unicode-casemap" };
+	static const size_t lengths[] = { 1, 2, 3, 4, 9, 16, 17, 40, 1024, 1025, 2100 };
+	unsigned seed = 82;
+	char text[7001] = "";
+
+	for (size_t round = 0; round < 900; round++) {
+		const size_t size = 4300 + (size_t)rand_r(&seed) % 2700, length = lengths[round % COUNT(lengths)];
+		const size_t at = round % 7 == 0 ? size - length
+		                                 : (round / 2 % 2 + 1) * 1024 - (size_t)rand_r(&seed) % 20;
+		const char *comparator = comparators[round % COUNT(comparators)];
+		char *word;
+		bool want;
+
+		for (size_t i = 0; i < size; i++)
+			text[i] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJ@[0123456789"[rand_r(&seed) % 48];
+		text[size] = '\0';
+		word = arena_str(&w.arena, bytes_make(text + at, length));
+		word[length - 1] = round % 2 == 0 ? word[length - 1] : (char)('a' + rand_r(&seed) % 26);
+		word[0] = round % 5 == 0 ? (char)ascii_upper((uint8_t)word[0]) : word[0];
+		want = (strcmp(comparator, "i;octet") == 0 ? strstr(text, word) : strcasestr(text, word)) != NULL;
+		w.in.message = bytes_of(TEXT("Subject: x\r\n\r\n%s", text));
+		expect_test(TEXT("body :comparator '%s' :contains ['---', '+++', '===', '%s']", comparator, word),
+		            want);
+		expect_test(TEXT("anyof (%s body :comparator '%s' :contains '%s')",
+		                 repeated("body :contains '---',", 4), comparator, word),
+		            want);
+	}
+}
+
+/* Reading the body for each word would take a million steps. */
+static void many_words_do_not_read_the_body_again(void **state)
+{
+	w.in.message = bytes_of(TEXT("Subject: x\r\n\r\n%sJackpot", repeated("The minutes of Thursday.\r\n", 4000)));
+	w.options.max_steps = 150000;
+	expect_test(TEXT("body :contains [%s 'jackpot']", repeated("'lottery',", 80)), true);
+	expect_test(TEXT("anyof (%s body :contains 'jackpot')", repeated("body :contains 'lottery',", 80)), true);
+}
+
 static void a_run_can_end_at_any_step(void **state)
 {
 	for (size_t i = 0; i < COUNT(scripts); i++) {
@@ -354,6 +396,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(large_and_odd_scripts_work_or_say_why, begin, end),
 		cmocka_unit_test_setup_teardown(work_and_memory_are_bounded, begin, end),
 		cmocka_unit_test_setup_teardown(deep_mail_costs_steps_at_each_level, begin, end),
+		cmocka_unit_test_setup_teardown(many_words_are_found_as_one_is, begin, end),
+		cmocka_unit_test_setup_teardown(many_words_do_not_read_the_body_again, begin, end),
 		cmocka_unit_test_setup_teardown(a_run_can_end_at_any_step, begin, end),
 	};
 

@@ -76,6 +76,20 @@ def test_the_backup_restores_mail(site):
     site.host.fails("grep -r 'It works' /var/backups/roost")
 
 
+@pytest.mark.installed
+def test_systemd_passes_the_verified_passwords_to_the_next_login_process(site):
+    """The new process empties the copy when it has read it."""
+    for _ in range(2):
+        site.submission("fred").quit()
+        site.sh("systemctl restart roost-login")
+        assert site.sh("systemctl show --value -p NFileDescriptorStore roost-login") == "1"
+        assert set(site.sh("find /proc/1/fd -lname '/memfd:logins*' -exec stat -Lc %s {} +").split()) == {"0"}
+    site.sh("systemctl stop roost-login")
+    assert site.sh("systemctl show --value -p NFileDescriptorStore roost-login") == "0"
+    site.sh("systemctl start roost-login")
+    site.host.until("roost status --check", 180)
+
+
 def test_another_run_changes_and_restarts_nothing(site):
     site.sh("postconf 'smtpd_relay_restrictions=permit_sasl_authenticated permit_mynetworks reject_unauth_destination'")
     before = site.sh(f"{POSTFIX_FILES}; {PROCESSES}")

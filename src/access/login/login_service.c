@@ -63,7 +63,7 @@ static struct guess_count *export_guesses(void *table, bool if_changed, size_t *
 	return !if_changed || guess_table_has_changes(table, now_ms) ? guess_table_export(table, now_ms, n_r) : NULL;
 }
 
-static bool open_checks(struct login_service *s, struct fault *why)
+static bool open_checks(struct login_service *s, int exported_cache, struct fault *why)
 {
 	const struct config *c = s->config;
 
@@ -74,7 +74,7 @@ static bool open_checks(struct login_service *s, struct fault *why)
 	if (password_iterations(c) < config_number(c, "password_iterations"))
 		log_event(LOG_INFO, "login.hashes.cheap",
 		          LOG_STR("why", "ROOST_CHEAP_HASHES is set, which is only for tests"));
-	s->cache = login_cache_new();
+	s->cache = login_cache_new(exported_cache);
 	s->guesses = guess_table_new(s->throttle);
 	guess_counts_start(export_guesses, s->guesses);
 	s->user_hashers = start_user_hashers(why);
@@ -127,7 +127,7 @@ static void take_config(struct login_service *s)
 }
 
 struct login_service *login_service_open(const struct config *c, struct users *users, bool for_people,
-                                         struct fault *why)
+                                         int exported_cache, struct fault *why)
 {
 	const struct throttle_options go = throttle_options_of(c);
 	struct login_service *s = must_calloc(1, sizeof(*s));
@@ -145,9 +145,14 @@ struct login_service *login_service_open(const struct config *c, struct users *u
 	s->all_guesses = guess_table_new(s->throttle);
 	if (s->throttle != NULL)
 		s->hashers = workers_start(1, 1, why);
-	if (s->hashers == NULL || (for_people && !open_checks(s, why)))
+	if (s->hashers == NULL || (for_people && !open_checks(s, exported_cache, why)))
 		login_service_close(&s);
 	return s;
+}
+
+int login_service_export_cache(const struct login_service *s)
+{
+	return s != NULL && s->cache != NULL ? login_cache_export(s->cache) : -1;
 }
 
 const struct acl_groups *login_service_groups(const struct login_service *s)

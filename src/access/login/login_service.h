@@ -17,9 +17,12 @@ struct names_source;
 /* Whether logins can go by CONFIG. */
 bool login_service_check(const struct config *config, struct fault *why);
 /* FOR_PEOPLE: tokens and saslauthd are of use here; else daemons log in, whom the users_file knows. CONFIG and USERS
- * are lent. NULL with WHY: a key's value is wrong, a file cannot be read. */
+ * are lent. EXPORTED_CACHE is as for login_cache_new(). NULL with WHY: a key's value is wrong, a file cannot be read.
+ */
 struct login_service *login_service_open(const struct config *config, struct users *users, bool for_people,
-                                         struct fault *why);
+                                         int exported_cache, struct fault *why);
+/* The verified passwords, for the next process: see login_cache_export(). S may be NULL. */
+int login_service_export_cache(const struct login_service *s);
 /* Users who have mailboxes in SOURCE are called as these are (names_spell_user()). Lent for the life of S; before there
  * are logins. */
 void login_service_know_mailboxes(struct login_service *s, const struct names_source *source);

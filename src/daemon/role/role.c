@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 #include <string.h>
 
 #include "alerts.h"
@@ -323,6 +324,32 @@ static bool start_time_trust(const struct role *r, struct fault *why)
 	       time_trust_start(config_string(r->config, "configdirectory"), r->class->name, why);
 }
 
+/* The inherited cache is emptied, because the supervisor and the launcher still have it open, and this process may not
+ * be one that checks passwords. */
+static bool open_login_service(struct role *r, struct fault *why)
+{
+	const int cache = inherited_take_memory();
+
+	r->login_service = login_service_open(r->config, r->users, r->class->serves_people, cache, why);
+	if (cache >= 0) {
+		(void)!ftruncate(cache, 0);
+		(void)close(cache);
+	}
+	return r->login_service != NULL;
+}
+
+/* After a restart all users log in together, and each hash costs as much as dozens of logins. */
+static void store_login_cache(const struct role *r)
+{
+	const bool is_main_process = r->takeover == NULL && !r->has_retired;
+	const int cache = supervisor_is_there() && is_main_process ? login_service_export_cache(r->login_service) : -1;
+
+	if (cache >= 0) {
+		supervisor_store(cache);
+		(void)close(cache);
+	}
+}
+
 /* BEGIN comes after the signals: it may find at once that this process has to end (ending.h). */
 static bool open_all(struct role *r, struct fault *why)
 {
@@ -341,8 +368,7 @@ static bool open_all(struct role *r, struct fault *why)
 		return false;
 	role_crashes_load();
 	network_list_prepare(c, PRIVILEGED_NETWORKS);
-	r->login_service = login_service_open(c, r->users, r->class->serves_people, why);
-	if (r->login_service == NULL || !r->class->open(r->arg, r, why))
+	if (!open_login_service(r, why) || !r->class->open(r->arg, r, why))
 		return false;
 	if (r->class->serves_people)
 		permit_watches_open(r->home, c, r->users, r->tls_server);
@@ -360,6 +386,7 @@ static bool close_all(struct role *r, struct fault *why)
 	if (r->class->end != NULL)
 		r->class->end(r->arg);
 	login_service_stop(r->login_service);
+	store_login_cache(r);
 	admin_close(&r->admin);
 	if (r->class->has_loops)
 		loops_stop(&r->loops);

@@ -155,6 +155,7 @@ struct role {
 	struct timer *winding;       /* for class->wind_down; NULL before SIGTERM */
 	uint64_t signal_ms;          /* when that came */
 	bool has_lent_sockets;       /* another process may have the listening sockets, too */
+	bool has_retired;            /* a successor has taken over */
 	pid_t heir;                  /* a child of this process that serves in its place; 0: none */
 };
 

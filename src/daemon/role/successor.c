@@ -32,7 +32,8 @@ struct successor {
 
 static void hand_over(struct role *r)
 {
-	int fds[INHERITED_MAX + NET_LISTEN_MAX];
+	const int cache = login_service_export_cache(r->login_service);
+	int fds[INHERITED_MAX + NET_LISTEN_MAX + 1];
 	size_t count = 0;
 	char *text = must_printf("sockets 1 %s", instance_id());
 
@@ -42,9 +43,13 @@ static void hand_over(struct role *r)
 	}
 	if (r->admin != NULL && count <= INHERITED_MAX)
 		count += admin_sockets(r->admin, fds + count);
+	if (cache >= 0)
+		fds[count++] = cache;
 	r->has_lent_sockets = true;
 	log_event(LOG_INFO, "role.successor.came", LOG_U64("pid", (uint64_t)r->successor->pid));
 	(void)local_send(readable_fd(r->successor->peer), text, fds, count < INHERITED_MAX ? count : INHERITED_MAX);
+	if (cache >= 0)
+		(void)close(cache);
 	free(text);
 }
 
@@ -57,6 +62,7 @@ static void retire(struct role *r)
 	/* First, so that nobody is told there that this process is not ready: the other one is. */
 	if (r->admin != NULL)
 		admin_leave(r->admin);
+	r->has_retired = true;
 	drain_begin(r);
 	r->class->retire(r->arg);
 	r->heir = s->pid == s->child ? s->child : 0;

@@ -1,4 +1,4 @@
-/* supervisor.c - what the environment says about a supervisor, and about the listening sockets that it has passed
+/* supervisor.c - what the environment says about a supervisor, and about the descriptors that it has passed
  * (sd_listen_fds(3)). */
 #include <fcntl.h>
 #include <stdlib.h>
@@ -30,7 +30,8 @@ size_t supervisor_take_sockets(void)
 		int listens = 0;
 		socklen_t size = sizeof(listens);
 
-		if (getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &size) == 0 && listens &&
+		if (((getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &size) == 0 && listens) ||
+		     is_memory_file(fd)) &&
 		    fcntl(fd, F_SETFD, FD_CLOEXEC) == 0 && fcntl(fd, F_SETFL, O_NONBLOCK) == 0)
 			inherited_add(&fd, 1);
 	}

@@ -1,9 +1,11 @@
 /* inherited.c - a short list: a daemon listens at few addresses. */
 #include "inherited.h"
 
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <stdbool.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static int kept[INHERITED_MAX]; /* -1: it was asked for */
@@ -54,6 +56,26 @@ int inherited_find(int unbound, const struct sockaddr *addr, socklen_t len)
 		kept[i] = -1;
 		was_used = true;
 		return fd;
+	}
+	return -1;
+}
+
+bool is_memory_file(int fd)
+{
+	struct stat file;
+
+	return fcntl(fd, F_GET_SEALS) >= 0 && fstat(fd, &file) == 0 && file.st_nlink == 0;
+}
+
+int inherited_take_memory(void)
+{
+	for (size_t i = 0; i < kept_count; i++) {
+		const int fd = kept[i];
+
+		if (fd >= 0 && is_memory_file(fd)) {
+			kept[i] = -1;
+			return fd;
+		}
 	}
 	return -1;
 }

@@ -8,7 +8,9 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-void supervisor_tell(const char *line)
+#include "local_socket.h"
+
+static void send_notice(const char *line, const int *fds, size_t count)
 {
 	struct sockaddr_un to = { .sun_family = AF_UNIX };
 	const char *path = getenv("NOTIFY_SOCKET");
@@ -20,10 +22,21 @@ void supervisor_tell(const char *line)
 	memcpy(to.sun_path, path, n);
 	if (path[0] == '@')
 		to.sun_path[0] = '\0'; /* a name that is no file's */
-	fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (fd < 0)
 		return;
-	(void)sendto(fd, line, strlen(line), MSG_NOSIGNAL | MSG_DONTWAIT, (const struct sockaddr *)&to,
-	             (socklen_t)(offsetof(struct sockaddr_un, sun_path) + n));
+	if (connect(fd, (const struct sockaddr *)&to, (socklen_t)(offsetof(struct sockaddr_un, sun_path) + n)) == 0)
+		(void)local_send(fd, line, fds, count);
 	(void)close(fd);
+}
+
+void supervisor_tell(const char *line)
+{
+	send_notice(line, NULL, 0);
+}
+
+void supervisor_store(int fd)
+{
+	send_notice("FDSTOREREMOVE=1\nFDNAME=memory", NULL, 0);
+	send_notice("FDSTORE=1\nFDNAME=memory\nFDPOLL=0", &fd, 1);
 }

@@ -4,5 +4,7 @@
 
 /* Send a line of sd_notify(3), such as "READY=1". Nobody has to listen. Any thread. */
 void supervisor_tell(const char *line);
+/* Ask the supervisor to keep a copy of FD, in the place of an earlier one, and to pass it to the next process. */
+void supervisor_store(int fd);
 
 #endif

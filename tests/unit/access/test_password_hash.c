@@ -4,6 +4,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -335,7 +336,7 @@ static void application_passwords_are_random(void **state)
 
 static void the_cache_binds_a_password_to_its_hash(void **state)
 {
-	struct login_cache *cache = login_cache_new();
+	struct login_cache *cache = login_cache_new(-1);
 
 	assert_false(login_cache_has(cache, BYTES_LIT("hash"), BYTES_LIT("password")));
 	login_cache_add(cache, BYTES_LIT("hash"), BYTES_LIT("password"));
@@ -344,6 +345,51 @@ static void the_cache_binds_a_password_to_its_hash(void **state)
 	assert_false(login_cache_has(cache, BYTES_LIT("hash"), BYTES_LIT("other")));
 	assert_false(login_cache_has(cache, BYTES_LIT("hashp"), BYTES_LIT("assword")));
 	login_cache_free(&cache);
+}
+
+static size_t count_cached(struct login_cache *cache, uint32_t first, uint32_t end)
+{
+	size_t count = 0;
+
+	for (uint32_t i = first; i < end; i++)
+		count += login_cache_has(cache, BYTES_LIT("hash"), bytes_make(&i, sizeof(i)));
+	return count;
+}
+
+static size_t count_imported(int fd, uint32_t first, uint32_t end)
+{
+	struct login_cache *cache = login_cache_new(fd);
+	const size_t count = count_cached(cache, first, end);
+
+	login_cache_free(&cache);
+	return count;
+}
+
+static void the_cache_grows_and_can_be_passed_on(void **state)
+{
+	struct login_cache *cache = login_cache_new(-1);
+	off_t size;
+	int fd;
+
+	assert_int_equal(login_cache_export(cache), -1);
+	for (uint32_t i = 0; i < 5000; i++)
+		login_cache_add(cache, BYTES_LIT("hash"), bytes_make(&i, sizeof(i)));
+	assert_int_equal(count_cached(cache, 0, 5000), 5000);
+	fd = login_cache_export(cache);
+	login_cache_free(&cache);
+	assert_int_equal(count_imported(fd, 0, 5000), 5000);
+	assert_int_equal(count_imported(fd, 5000, 10000), 0);
+
+	/* A copy that is too long, or of another format, is ignored. */
+	size = lseek(fd, 0, SEEK_END);
+	assert_int_equal(ftruncate(fd, size + 1), 0);
+	assert_int_equal(count_imported(fd, 0, 5000), 0);
+	assert_int_equal(ftruncate(fd, size), 0);
+	assert_int_equal(pwrite(fd, "R", 1, 0), 1);
+	assert_int_equal(count_imported(fd, 0, 5000), 0);
+	assert_int_equal(ftruncate(fd, 0), 0);
+	assert_int_equal(count_imported(fd, 0, 5000), 0);
+	assert_int_equal(close(fd), 0);
 }
 
 int main(void)
@@ -361,6 +407,7 @@ int main(void)
 		cmocka_unit_test(a_nul_does_not_end_a_password),
 		cmocka_unit_test(application_passwords_are_random),
 		cmocka_unit_test(the_cache_binds_a_password_to_its_hash),
+		cmocka_unit_test(the_cache_grows_and_can_be_passed_on),
 	};
 
 	return cmocka_run_group_tests(tests, read_settings, free_settings);

@@ -461,7 +461,7 @@ static void a_ticket_is_for_one_user_and_service(void **state)
 
 static void a_cached_password_counts_only_for_its_hash(void **state)
 {
-	struct login_cache *cache = login_cache_new();
+	struct login_cache *cache = login_cache_new(-1);
 
 	login_cache_add(cache, BYTES_LIT("old hash"), BYTES_LIT("old"));
 	assert_true(login_cache_has(cache, BYTES_LIT("old hash"), BYTES_LIT("old")));

@@ -4,14 +4,16 @@
  *             [--journal FILE] [--idle] [--tls] [--command TEXT] [--messages FILE] [--rate N]
  * MODE: lmtp (WORDS: recipients), noop, append, login, idle (WORDS: user:password); idle holds its connections until
  * standard input ends. With --tls the port is one of TLS from the first byte; no certificate is checked.
- * noop sends --command in place of NOOP. lmtp takes its messages from --messages, each behind a line with its size,
- * and gives each a Message-ID. With --rate, N messages a second arrive at random times, whatever the answers take. */
+ * noop sends --command in place of NOOP. lmtp and append take their messages from --messages, each behind a line with
+ * its size, and give each a Message-ID. login uses all WORDS in turn. With --rate, N messages a second arrive at random
+ * times, whatever the answers take. */
 #include "load.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/tcp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -38,7 +40,7 @@ static _Noreturn void die(const char *what)
 	exit(1);
 }
 
-static void *grow(void *p, size_t n)
+void *grow(void *p, size_t n)
 {
 	p = realloc(p, n);
 	if (p == NULL)
@@ -50,6 +52,10 @@ static void start_tls(struct client *c)
 {
 	c->ssl = SSL_new(c->run->tls);
 	if (c->ssl == NULL || SSL_set_fd(c->ssl, c->fd) != 1)
+		die("TLS");
+	SSL_set_read_ahead(c->ssl, 1);
+	SSL_set_mode(c->ssl, SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+	if (SSL_set1_groups_list(c->ssl, "P-256") != 1) /* the host's default may be a slow one */
 		die("TLS");
 	SSL_set_connect_state(c->ssl);
 	(void)SSL_do_handshake(c->ssl); /* reading goes on with it */
@@ -176,6 +182,23 @@ void client_bad(struct client *c, const char *line)
 		(void)fprintf(stderr, "load: refused: %s\n", line);
 }
 
+void run_read_message(struct run *r)
+{
+	char line[32];
+
+	if (fgets(line, sizeof(line), r->messages) == NULL) {
+		rewind(r->messages);
+		if (fgets(line, sizeof(line), r->messages) == NULL)
+			line[0] = '\0';
+	}
+	r->size = strtoul(line, NULL, 10);
+	r->body = r->size == 0 ? NULL : realloc(r->body, r->size);
+	if (r->body == NULL || fread(r->body, r->size, 1, r->messages) != 1) {
+		(void)fprintf(stderr, "load: --messages: a line with a size, and so many bytes, are expected\n");
+		exit(2);
+	}
+}
+
 static void open_client(struct client *c)
 {
 	int on = 1;
@@ -210,9 +233,6 @@ static bool read_lines(struct client *c)
 		client_again(c);
 		return false;
 	}
-	/* Without a prompt acknowledgement, a server that leaves Nagle's algorithm on (Cyrus) stalls 40 ms an answer,
-	 * and its figures would be those of a timer. */
-	(void)setsockopt(c->fd, IPPROTO_TCP, TCP_QUICKACK, &(int){ 1 }, sizeof(int));
 	c->in_size += (size_t)n;
 	c->in[c->in_size] = '\0';
 	while ((end = memchr(at, '\n', c->in_size - (size_t)(at - c->in))) != NULL) {
@@ -220,6 +240,8 @@ static bool read_lines(struct client *c)
 		if (end > at && end[-1] == '\r')
 			end[-1] = '\0';
 		if (!c->run->mode->line(c, at)) {
+			if (c->run->mode != &mode_lmtp) /* which counts its refusals itself */
+				client_bad(c, at);
 			client_again(c);
 			return false;
 		}
@@ -239,6 +261,10 @@ static void on_readable(struct client *c)
 	/* What TLS has made clear already no event tells of. */
 	while (read_lines(c) && c->ssl != NULL)
 		;
+	/* Without a prompt acknowledgement, a server that leaves Nagle's algorithm on (Cyrus) stalls 40 ms an answer,
+	 * and its figures would be those of a timer. */
+	if (c->fd >= 0)
+		(void)setsockopt(c->fd, IPPROTO_TCP, TCP_QUICKACK, &(int){ 1 }, sizeof(int));
 }
 
 static int by_value(const void *a, const void *b)
@@ -408,6 +434,7 @@ static void run_free(struct run *r)
 	for (size_t i = 0; i < r->connections; i++) {
 		SSL_free(r->clients[i].ssl);
 		free(r->clients[i].out);
+		free(r->clients[i].literal);
 	}
 	free(r->clients);
 	for (size_t i = 0; i < r->word_count; i++)
@@ -445,6 +472,7 @@ int main(int argc, char **argv)
 		files.rlim_cur = files.rlim_max;
 		(void)setrlimit(RLIMIT_NOFILE, &files);
 	}
+	(void)signal(SIGPIPE, SIG_IGN); /* OpenSSL writes without MSG_NOSIGNAL */
 	make_body(&r);
 	r.epoll = epoll_create1(EPOLL_CLOEXEC);
 	r.clients = calloc(r.connections, sizeof(*r.clients));

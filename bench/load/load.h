@@ -23,6 +23,8 @@ struct client {
 	size_t in_size;
 	char *out; /* what is not sent yet; owned */
 	size_t out_size, out_at, out_cap;
+	char *literal; /* mode append: sent when the server asks for it; owned */
+	size_t literal_size;
 	bool is_waiting_to_write;
 	uint64_t begun_ns; /* the operation under way */
 	uint64_t id;       /* of the message under way; 0: none */
@@ -59,7 +61,7 @@ struct run {
 	const char *command; /* mode noop: sent in place of NOOP */
 	double rate;         /* mode lmtp: random arrivals a second; 0: each connection sends without pause */
 	uint64_t arrival_ns; /* of the newest message */
-	FILE *messages;      /* mode lmtp: sent in turn; NULL: always BODY */
+	FILE *messages;      /* modes lmtp and append: sent in turn; NULL: always BODY */
 
 	uint64_t started, done, errors, lost;
 	uint64_t first_ns, last_ns; /* of the good answers */
@@ -77,10 +79,14 @@ extern const struct mode mode_lmtp, mode_noop, mode_append, mode_login, mode_idl
 void lmtp_send_due(struct client *c);
 
 uint64_t now_ns(void);
+/* As realloc(), but a failure ends the process. */
+void *grow(void *p, size_t n);
 void client_send(struct client *c, const char *data, size_t n);
 void client_sendf(struct client *c, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 /* Drop the connection; a new one is made after a moment. */
 void client_again(struct client *c);
+/* Put the next message of --messages into BODY and SIZE. The file begins again at its end. */
+void run_read_message(struct run *r);
 /* Whether another operation is to be begun. */
 bool run_wants_more(struct run *r);
 /* The operation begun at c->begun_ns was answered well; or refused. */

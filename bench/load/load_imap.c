@@ -6,15 +6,24 @@
 
 enum { IMAP_BANNER, IMAP_LOGIN, IMAP_SELECT, IMAP_LOOP, IMAP_LITERAL, IMAP_LOGOUT };
 
-static void login(struct client *c)
+/* No line of a fetched message begins with this tag. */
+#define TAG "n7Qz "
+#define ID_SIZE 256
+
+static void login_as(struct client *c, uint64_t number)
 {
 	struct run *r = c->run;
-	const char *word = r->words[c->number % r->word_count], *colon = strchr(word, ':');
+	const char *word = r->words[number % r->word_count], *colon = strchr(word, ':');
 
 	c->begun_ns = now_ns();
 	client_sendf(c, "l LOGIN %.*s %s\r\n", (int)(colon == NULL ? (long)strlen(word) : colon - word), word,
 	             colon == NULL ? "" : colon + 1);
 	c->step = IMAP_LOGIN;
+}
+
+static void login(struct client *c)
+{
+	login_as(c, c->number);
 }
 
 static void connected(struct client *c)
@@ -25,10 +34,14 @@ static void connected(struct client *c)
 static void noop(struct client *c)
 {
 	c->step = IMAP_LOOP;
+	if (c->run->started == 0) { /* the first login does not count */
+		c->run->begun_ns = now_ns();
+		c->run->end_ns = c->run->begun_ns + (uint64_t)(c->run->seconds * 1e9);
+	}
 	if (run_wants_more(c->run)) {
 		c->run->started++;
 		c->begun_ns = now_ns();
-		client_sendf(c, "n %s\r\n", c->run->command);
+		client_sendf(c, TAG "%s\r\n", c->run->command);
 	} else {
 		c->is_settled = true;
 	}
@@ -52,15 +65,31 @@ static bool noop_line(struct client *c, char *line)
 			noop(c);
 		return line[0] == '*' || c->step == IMAP_LOOP;
 	default:
-		if (strncmp(line, "n ", 2) != 0)
+		if (strncmp(line, TAG, strlen(TAG)) != 0)
 			return true;
-		if (strncmp(line, "n OK", 4) == 0)
+		if (strncmp(line + strlen(TAG), "OK", 2) == 0)
 			client_good(c);
 		else
 			client_bad(c, line);
 		noop(c);
 		return true;
 	}
+}
+
+static void make_literal(struct client *c)
+{
+	struct run *r = c->run;
+	char id[ID_SIZE] = "";
+
+	if (r->messages != NULL) {
+		run_read_message(r);
+		(void)snprintf(id, sizeof(id), "Message-ID: <%s-%llu@example.org>\r\n", r->id,
+		               (unsigned long long)c->id);
+	}
+	c->literal_size = strlen(id) + r->size;
+	c->literal = grow(c->literal, c->literal_size);
+	memcpy(c->literal, id, strlen(id));
+	memcpy(c->literal + strlen(id), r->body, r->size);
 }
 
 static void append(struct client *c)
@@ -72,8 +101,9 @@ static void append(struct client *c)
 		return;
 	}
 	c->id = ++r->started;
+	make_literal(c);
 	c->begun_ns = now_ns();
-	client_sendf(c, "a APPEND INBOX {%zu}\r\n", r->size);
+	client_sendf(c, "a APPEND INBOX {%zu}\r\n", c->literal_size);
 	c->step = IMAP_LITERAL;
 }
 
@@ -90,7 +120,7 @@ static bool append_line(struct client *c, char *line)
 	case IMAP_LITERAL:
 		if (line[0] != '+')
 			return line[0] == '*';
-		client_send(c, c->run->body, c->run->size);
+		client_send(c, c->literal, c->literal_size);
 		client_send(c, "\r\n", 2);
 		c->step = IMAP_LOOP;
 		return true;
@@ -115,8 +145,7 @@ static bool login_line(struct client *c, char *line)
 			c->is_settled = true;
 			return true;
 		}
-		c->run->started++;
-		login(c);
+		login_as(c, c->run->started++);
 		return strncmp(line, "* OK", 4) == 0;
 	case IMAP_LOGIN:
 		if (strncmp(line, "l OK", 4) == 0) {

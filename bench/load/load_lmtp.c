@@ -63,24 +63,6 @@ static void answered(struct client *c, const char *line)
 	begin(c);
 }
 
-/* The next one of the file, which begins again at its end. */
-static void read_message(struct run *r)
-{
-	char line[32];
-
-	if (fgets(line, sizeof(line), r->messages) == NULL) {
-		rewind(r->messages);
-		if (fgets(line, sizeof(line), r->messages) == NULL)
-			line[0] = '\0';
-	}
-	r->size = strtoul(line, NULL, 10);
-	r->body = r->size == 0 ? NULL : realloc(r->body, r->size);
-	if (r->body == NULL || fread(r->body, r->size, 1, r->messages) != 1) {
-		(void)fprintf(stderr, "load: --messages: a line with a size, and so many bytes, are expected\n");
-		exit(2);
-	}
-}
-
 static bool on_line(struct client *c, char *line)
 {
 	struct run *r = c->run;
@@ -112,7 +94,7 @@ static bool on_line(struct client *c, char *line)
 		}
 		client_sendf(c, "X-Bench: %s-%llu\r\n", r->id, (unsigned long long)c->id);
 		if (r->messages != NULL) {
-			read_message(r);
+			run_read_message(r);
 			client_sendf(c, "Message-ID: <%s-%llu@example.org>\r\n", r->id, (unsigned long long)c->id);
 		}
 		client_send(c, r->body, r->size);

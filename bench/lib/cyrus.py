@@ -1,7 +1,7 @@
-"""Debian's Cyrus on loopback, standing alone, as the peer to measure beside: its own durability, no replication, no proxy;
+"""Debian 13's Cyrus 3.10 on loopback, standing alone, as the peer to measure beside: its own durability, no replication, no proxy;
 and its mupdate server.
 
-Needs root (Cyrus runs as its own user) and the packages of [bench] in packaging/debian-packages.txt.
+tests/lib/debian_trees.py fetches it, and lists the requirements. It runs as the user mail, which every Debian host has.
 """
 import contextlib
 import imaplib
@@ -12,29 +12,29 @@ import subprocess
 import tempfile
 import time
 
-SERVER = "/usr/sbin/cyrmaster"
-MUPDATE = "/usr/lib/cyrus/bin/mupdate"
-CTL = "/usr/lib/cyrus/bin/ctl_mboxlist"
-HTTPD = "/usr/lib/cyrus/bin/httpd"
-SQUATTER = "/usr/lib/cyrus/bin/squatter"
+import peer_logins
+from debian_trees import Tree
+
+TREE = Tree("Cyrus", "trixie", ["cyrus-imapd", "cyrus-caldav", "cyrus-murder", "sasl2-bin", "libsasl2-modules", peer_logins.PACKAGE])
+available = TREE.is_available
+REUSES = 100000  # connections that a process serves
 
 
-def available():
-    return os.path.exists(SERVER) and os.geteuid() == 0
+def run(program, *arguments, **more):
+    """PROGRAM is one of Cyrus's own, or an absolute path."""
+    subprocess.run(TREE.command(os.path.join("/usr/lib/cyrus/bin", program), *arguments), stdout=subprocess.DEVNULL, check=True, **more)
 
 
-def has_mupdate():
-    return available() and os.path.exists(MUPDATE)
+def add_login(directory, user):
+    run("/usr/sbin/saslpasswd2", "-p", "-c", "-f", f"{directory}/sasldb2", "-u", "bench", user, input=b"pw")
 
 
-def has_jmap():
-    return available() and os.path.exists(HTTPD)
+def start_daemon(*words):
+    return subprocess.Popen(TREE.command(*words), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True)
 
 
 def start_master(directory):
-    return subprocess.Popen([SERVER, "-C", f"{directory}/imapd.conf", "-M", f"{directory}/cyrus.conf", "-p",
-                             f"{directory}/master.pid", "-D"], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                            stderr=subprocess.DEVNULL, start_new_session=True)
+    return start_daemon("/usr/sbin/cyrmaster", "-C", f"{directory}/imapd.conf", "-M", f"{directory}/cyrus.conf", "-p", f"{directory}/master.pid", "-D")
 
 
 def halt_master(process):
@@ -48,25 +48,24 @@ def halt_master(process):
             os.killpg(process.pid, signal.SIGKILL)  # services that it has left behind
 
 
-def stop_master(process, directory):
-    halt_master(process)
-    shutil.rmtree(directory, ignore_errors=True)
-
-
 class Cyrus:
-    def __init__(self, directory, users, imap_port, lmtp_port):
-        self.dir, self.users = directory, users
+    """HASHES: the passwords are those of peer_logins.py, and not "pw". saslauthd checks and caches them."""
+
+    def __init__(self, directory, users, imap_port, lmtp_port, hashes=False):
+        self.dir, self.users, self.hashes = directory, users, hashes
         self.imap, self.lmtp = f"127.0.0.1:{imap_port}", f"127.0.0.1:{lmtp_port}"
         self.more_settings = self.more_services = ""
-        self.process = None
+        self.process = self.saslauthd = None
 
     def write(self):
         shutil.rmtree(self.dir, ignore_errors=True)
-        for sub in ("conf/socket", "conf/proc", "conf/lock", "conf/log", "conf/db", "spool/stage."):
+        for sub in ("conf/socket", "conf/log", "conf/db", "spool/stage."):
             os.makedirs(f"{self.dir}/{sub}")
         with open(f"{self.dir}/imapd.conf", "w") as f:
             f.write(f"""admins: cyrus
-sasl_pwcheck_method: auxprop
+cyrus_user: mail
+sasl_pwcheck_method: {'saslauthd' if self.hashes else 'auxprop'}
+sasl_saslauthd_path: {self.dir}/run/mux
 sasl_auxprop_plugin: sasldb
 sasl_sasldb_path: {self.dir}/sasldb2
 sasl_mech_list: PLAIN
@@ -76,12 +75,16 @@ unixhierarchysep: yes
 altnamespace: yes
 virtdomains: off
 configdirectory: {self.dir}/conf
-proc_path: {self.dir}/conf/proc
-mboxname_lockpath: {self.dir}/conf/lock
+proc_path: {self.dir}/run/proc
+mboxname_lockpath: {self.dir}/run/lock
+statuscache: yes
+statuscache_db_path: {self.dir}/run/statuscache.db
+duplicate_db_path: {self.dir}/run/deliver.db
 partition-default: {self.dir}/spool
 defaultpartition: default
 servername: bench
 duplicatesuppression: no
+munge8bit: no
 syslog_prefix: bench
 {self.more_settings}""")
         conf = f"-C {self.dir}/imapd.conf"
@@ -90,17 +93,19 @@ syslog_prefix: bench
  recover cmd="ctl_cyrusdb {conf} -r"
 }}
 SERVICES {{
- imap cmd="imapd {conf} -U 30" listen="{self.imap}" prefork=10 maxchild=6000
- lmtp cmd="lmtpd {conf} -a" listen="{self.lmtp}" prefork=34 maxchild=200
+ imap cmd="imapd {conf} -U {REUSES}" listen="{self.imap}" prefork=10 maxchild=6000
+ lmtp cmd="lmtpd {conf} -a -U {REUSES}" listen="{self.lmtp}" prefork=34 maxchild=200
 {self.more_services}}}
 EVENTS {{
  checkpoint cmd="ctl_cyrusdb {conf} -c" period=30
 }}
 """)
-        for user in ["cyrus", *self.users]:
-            subprocess.run(["saslpasswd2", "-p", "-c", "-f", f"{self.dir}/sasldb2", "-u", "bench", user], input=b"pw",
-                           check=True)
-        subprocess.run(["chown", "-R", "cyrus:mail", self.dir], check=True)
+        if self.hashes:
+            peer_logins.write(self.dir, ["cyrus", *self.users])
+        else:
+            for user in ["cyrus", *self.users]:
+                add_login(self.dir, user)
+        subprocess.run(["chown", "-R", "mail:mail", self.dir], check=True)
 
     def start(self):
         self.write()
@@ -113,6 +118,13 @@ EVENTS {{
         return self
 
     def resume(self):
+        """Files that need not survive a restart are in memory, as Cyrus's manual advises."""
+        os.symlink(tempfile.mkdtemp(prefix="roost-bench.", dir="/dev/shm"), f"{self.dir}/run")
+        for sub in "", "proc", "lock":
+            os.makedirs(f"{self.dir}/run/{sub}", exist_ok=True)
+            shutil.chown(f"{self.dir}/run/{sub}", "mail", "mail")
+        if self.hashes:
+            self.saslauthd = start_daemon(*peer_logins.wrapper(self.dir), "/usr/sbin/saslauthd", "-a", "pam", "-c", "-d", "-m", f"{self.dir}/run")
         self.process = start_master(self.dir)
         self.admin().logout()
 
@@ -122,7 +134,7 @@ EVENTS {{
         while True:
             try:
                 c = imaplib.IMAP4(host, int(port), timeout=10)
-                c.login("cyrus", "pw")
+                c.login("cyrus", peer_logins.PASSWORD if self.hashes else "pw")
                 return c
             except (OSError, imaplib.IMAP4.error):
                 if time.monotonic() > end:
@@ -132,10 +144,15 @@ EVENTS {{
     def halt(self):
         """Ends its processes and keeps its files, for resume()."""
         halt_master(self.process)
-        self.process = None
+        halt_master(self.saslauthd)
+        self.process = self.saslauthd = None
+        if os.path.islink(f"{self.dir}/run"):
+            shutil.rmtree(os.readlink(f"{self.dir}/run"))
+            os.unlink(f"{self.dir}/run")
 
     def stop(self):
-        stop_master(self.process, self.dir)
+        self.halt()
+        shutil.rmtree(self.dir, ignore_errors=True)
 
 
 class CyrusJmap(Cyrus):
@@ -161,12 +178,12 @@ datasearchpartition-default: {directory}/search
     def write(self):
         super().write()
         os.mkdir(f"{self.dir}/search")
-        shutil.chown(f"{self.dir}/search", "cyrus", "mail")
+        shutil.chown(f"{self.dir}/search", "mail", "mail")
 
     def index(self, user):
         """Index the user's mail, and compact the index."""
         for options in ["-i", "-u", user], ["-z", "data", "-t", "data", "-u", user]:
-            subprocess.run([SQUATTER, "-C", f"{self.dir}/imapd.conf", *options], stderr=subprocess.DEVNULL, check=True, user="cyrus", group="mail")
+            run("squatter", "-C", f"{self.dir}/imapd.conf", *options, stderr=subprocess.DEVNULL)
 
 
 class CyrusMupdate:
@@ -181,6 +198,7 @@ class CyrusMupdate:
         for sub in ("conf/socket", "conf/proc", "conf/lock", "conf/log", "conf/db", "spool/stage."):
             os.makedirs(f"{self.dir}/{sub}")
         text = f"""admins: {self.account}
+cyrus_user: mail
 sasl_pwcheck_method: auxprop
 sasl_auxprop_plugin: sasldb
 sasl_sasldb_path: {self.dir}/sasldb2
@@ -213,8 +231,8 @@ SERVICES {{
 EVENTS {{
 }}
 """)
-        subprocess.run(["saslpasswd2", "-p", "-c", "-f", f"{self.dir}/sasldb2", "-u", "bench", self.account], input=b"pw", check=True)
-        subprocess.run(["chown", "-R", "cyrus:mail", self.dir], check=True)
+        add_login(self.dir, self.account)
+        subprocess.run(["chown", "-R", "mail:mail", self.dir], check=True)
 
     def start(self):
         self.write()
@@ -228,10 +246,9 @@ EVENTS {{
         try:
             os.symlink(memory, f"{self.dir}/fill")
             subprocess.run(["cp", "-a", f"{self.dir}/conf/.", memory], check=True)
-            subprocess.run(["chown", "cyrus:mail", memory], check=True)
+            subprocess.run(["chown", "mail:mail", memory], check=True)
             with open(self.mailboxes) as f:
-                subprocess.run([CTL, "-C", f"{self.dir}/fill.conf", "-u"], stdin=f, stdout=subprocess.DEVNULL,
-                               stderr=subprocess.DEVNULL, check=True, user="cyrus", group="mail")
+                run("ctl_mboxlist", "-C", f"{self.dir}/fill.conf", "-u", stdin=f, stderr=subprocess.DEVNULL)
             subprocess.run(["cp", "-a", f"{memory}/.", f"{self.dir}/conf"], check=True)
         finally:
             shutil.rmtree(memory)
@@ -242,4 +259,5 @@ EVENTS {{
         return int(out.stdout.split()[0])
 
     def stop(self):
-        stop_master(self.process, self.dir)
+        halt_master(self.process)
+        shutil.rmtree(self.dir, ignore_errors=True)

@@ -1,15 +1,12 @@
 """What the users of bench/day do. Every answer is checked, so that no server gains by doing less."""
 import contextlib
 import imaplib
-import socket
-import ssl
 from typing import Any, Iterator
 
 import cold_mail
-from day_servers import Server
-from roost import PASSWORD
+from site_servers import Server
 
-FOLDERS = "Archive", "Drafts", "Sent", "Trash"
+FOLDERS = "Archive", "Drafts", "Junk", "Sent", "Trash"
 OVERVIEW = "(UID FLAGS INTERNALDATE RFC822.SIZE ENVELOPE BODYSTRUCTURE)"
 SEARCHED_WORD = "postgres"
 
@@ -27,24 +24,19 @@ def list_newest(c: imaplib.IMAP4) -> None:
 
 
 class Clients:
-    def __init__(self, server: Server, certificate: str) -> None:
-        self.server, self.tls = server, ssl.create_default_context(cafile=certificate)
-        self.tls.check_hostname = False
-        self.tls.set_ecdh_curve("prime256v1")  # the host's default may be P-384, which costs more than the rest of a session
+    def __init__(self, server: Server) -> None:
+        self.server = server
         self.idlers: dict[int, imaplib.IMAP4] = {}
         self.found: dict[int, list[bytes]] = {}  # by each user's search
 
     def connect(self, user: int) -> imaplib.IMAP4:
-        c = imaplib.IMAP4_SSL("127.0.0.1", self.server.imaps, ssl_context=self.tls, timeout=120)
-        c.socket().setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        c.login(cold_mail.user_name(user), PASSWORD)
-        return c
+        return self.server.connect(cold_mail.user_name(user))
 
     def prepare(self, user: int) -> None:
         """The user has listed the old mail before, so Dovecot has cached these fields."""
         with self.connect(user) as c:
             for folder in FOLDERS:
-                ok(c.create(folder))
+                c.create(folder)  # Roost's users have some already; a later STATUS fails if one is missing
             ok(c.select())
             ok(c.fetch("1:*", OVERVIEW))
             ok(c.store("1:*", "+FLAGS.SILENT", r"(\Seen)"))

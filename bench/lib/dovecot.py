@@ -1,6 +1,6 @@
-"""Debian's Dovecot 2.3 on loopback, as the peer in benchmarks. It runs from a configuration of its own, never as a service.
+"""Debian 13's Dovecot 2.4 on loopback, as the peer in benchmarks. It runs from a configuration of its own, never as a service.
 
-tests/lib/dovecot_packages.py fetches it, and lists the requirements.
+tests/lib/debian_trees.py fetches it, and lists the requirements.
 """
 import glob
 import os
@@ -10,32 +10,48 @@ import socket
 import subprocess
 import time
 
-import dovecot_packages
+import peer_logins
+from debian_trees import Tree
 
-VERSION = "2.3"
+TREE = Tree("Dovecot", "trixie", ["dovecot-core", "dovecot-imapd", "dovecot-lmtpd", "dovecot-flatcurve", peer_logins.PACKAGE])
+available = TREE.is_available
 
+COMPRESSION = """mail_plugins {
+  mail_compress = yes
+}
+mail_compress_write_method = zstd
+"""
 
-def available():
-    """Whether it is there, or can be fetched now."""
-    try:
-        return not dovecot_packages.why_unavailable(VERSION) and dovecot_packages.fetch(VERSION).exists()
-    except OSError:
-        return False
+# Without substring_search, the index is smaller and faster, but finds only the beginnings of words.
+SEARCH_INDEX = """mail_plugins {
+  fts = yes
+  fts_flatcurve = yes
+}
+language_tokenizers = generic email-address
+language en {
+  default = yes
+  filters = lowercase
+}
+fts flatcurve {
+  substring_search = no
+}
+"""
 
 
 class Dovecot:
     """One that is durable as Debian's is by default, and uses its processes again, which is when it is fastest. HIBERNATE: seconds after
     which an idle client leaves its process. CERTIFICATE: (certificate, key) for IMAP over TLS. COMPRESSES: mail is stored by zstd.
-    SPOOL: a directory for the mail, outside DIRECTORY. SPARE, LMTP_SPARE: processes that wait for a client. PASSWORD: of all users, with its scheme."""
+    SPOOL: a directory for the mail, outside DIRECTORY. SPARE, LMTP_SPARE: processes that wait for a client.
+    HASHES: the passwords are those of peer_logins.py, and not "pw". SEARCHES: it has a full-text index, which index() fills."""
 
     def __init__(self, directory, users, imap_port, lmtp_port, imaps_port=None, certificate=None, hibernate=0, compresses=False,
-                 storage="sdbox", spool=None, spare=8, lmtp_spare=32, password="{PLAIN}pw"):
+                 storage="sdbox", spool=None, spare=8, lmtp_spare=32, hashes=False, searches=False):
         self.dir, self.users = directory, users
         self.imap, self.lmtp = f"127.0.0.1:{imap_port}", f"127.0.0.1:{lmtp_port}"
         self.imaps = f"127.0.0.1:{imaps_port}" if imaps_port else None
         self.certificate, self.hibernate, self.compresses = certificate, hibernate, compresses
         self.storage, self.spool, self.spare = storage, spool or f"{directory}/mail", spare
-        self.lmtp_spare, self.password = lmtp_spare, password
+        self.lmtp_spare, self.hashes, self.searches = lmtp_spare, hashes, searches
         self.process = None
 
     def write(self):
@@ -45,37 +61,44 @@ class Dovecot:
         os.chmod(self.dir, 0o755)
         shutil.chown(self.spool, "mail", "mail")
         with open(f"{self.dir}/passwd", "w") as f:
-            f.write("".join(f"{u}:{self.password}\n" for u in self.users))
+            f.write("".join(f"{u}:{'' if self.hashes else '{PLAIN}pw'}::::::\n" for u in self.users))
+        if self.hashes:
+            peer_logins.write(self.dir, self.users)
         port = lambda address: address.split(":")[1]
-        tls = ""
+        tls = "ssl = no"
         if self.certificate:
-            tls = f"ssl = yes\nssl_cert = <{self.certificate[0]}\nssl_key = <{self.certificate[1]}\n"
-        plugins = "mail_plugins = zlib\nplugin {\n  zlib_save = zstd\n}" if self.compresses else ""
+            tls = f"ssl = yes\nssl_server_cert_file = {self.certificate[0]}\nssl_server_key_file = {self.certificate[1]}"
         with open(f"{self.dir}/dovecot.conf", "w") as f:
-            f.write(f"""base_dir = {self.dir}/run
+            f.write(f"""dovecot_config_version = 2.4.0
+dovecot_storage_version = 2.4.0
+base_dir = {self.dir}/run
 state_dir = {self.dir}/state
 log_path = {self.dir}/log
+listen = 127.0.0.1
 default_internal_user = daemon
 default_internal_group = daemon
 default_login_user = nobody
 protocols = imap lmtp
-{tls or 'ssl = no'}
-disable_plaintext_auth = no
+{tls}
+auth_allow_cleartext = yes
 auth_mechanisms = plain
 auth_cache_size = 10M
+auth_username_format = %{{user | username | lower}}
 first_valid_uid = 1
-mail_location = {self.storage}:~/{self.storage}
-{plugins}
+mail_uid = mail
+mail_gid = mail
+mail_home = {self.spool}/%{{user}}
+mail_driver = {self.storage}
+mail_path = ~/{self.storage}
+{COMPRESSION if self.compresses else ''}
+{SEARCH_INDEX if self.searches else ''}
 mail_max_userip_connections = 0
 imap_hibernate_timeout = {self.hibernate}s
-default_vsz_limit = 0
-passdb {{
-  driver = passwd-file
-  args = {self.dir}/passwd
+default_vsz_limit = unlimited
+passwd_file_path = {self.dir}/passwd
+passdb {'pam' if self.hashes else 'passwd-file'} {{
 }}
-userdb {{
-  driver = static
-  args = uid=mail gid=mail home={self.spool}/%u
+userdb passwd-file {{
 }}
 service anvil {{
   client_limit = 15000
@@ -93,20 +116,18 @@ service imap-hibernate {{
   }}
 }}
 service imap-login {{
-  service_count = 0
+  restart_request_count = unlimited
   client_limit = 20000
   process_min_avail = 2
   inet_listener imap {{
-    address = 127.0.0.1
     port = {port(self.imap)}
   }}
   inet_listener imaps {{
-    address = 127.0.0.1
     port = {port(self.imaps) if self.imaps else 0}
   }}
 }}
 service imap {{
-  service_count = 0
+  restart_request_count = unlimited
   client_limit = 1
   process_limit = 6000
   process_min_avail = {self.spare}
@@ -115,12 +136,11 @@ service imap {{
   }}
 }}
 service lmtp {{
-  service_count = 0
+  restart_request_count = unlimited
   client_limit = 1
   process_min_avail = {self.lmtp_spare}
   process_limit = 200
   inet_listener lmtp {{
-    address = 127.0.0.1
     port = {port(self.lmtp)}
   }}
 }}
@@ -137,7 +157,7 @@ protocol imap {{
         return self.resume()
 
     def resume(self):
-        command = dovecot_packages.command(VERSION, "/usr/sbin/dovecot", "-F", "-c", f"{self.dir}/dovecot.conf")
+        command = TREE.command(*(peer_logins.wrapper(self.dir) if self.hashes else []), "/usr/sbin/dovecot", "-F", "-c", f"{self.dir}/dovecot.conf")
         self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL,
                                         stdout=subprocess.DEVNULL, stderr=open(f"{self.dir}/stderr", "ab"), start_new_session=True)
         host, port = self.imap.split(":")
@@ -152,6 +172,11 @@ protocol imap {{
             if self.process.poll() is not None or time.monotonic() > end:
                 raise SystemExit(f"bench: Dovecot does not start: see {self.dir}/stderr and {self.dir}/log")
             time.sleep(0.1)  # it is starting
+
+    def index(self, user):
+        """Index the user's INBOX, and compact the index."""
+        for words in ["index", "-u", user, "INBOX"], ["fts", "optimize", "-u", user]:
+            subprocess.run(TREE.command("/usr/bin/doveadm", "-c", f"{self.dir}/dovecot.conf", *words), check=True)
 
     def pids(self):
         """Of all its processes: the master's descendants."""

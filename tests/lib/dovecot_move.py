@@ -17,10 +17,9 @@ from pathlib import Path
 
 import pytest
 
-import dovecot_packages
 import scratch
 from certificates import certificate
-from dovecot_site import DovecotSite, openssl
+from dovecot_site import TREES, DovecotSite, openssl
 from hosts import Host
 from network import NETWORK, Namespaces, has_namespaces
 from radicale import Radicale
@@ -123,11 +122,11 @@ class Move(contextlib.ExitStack):
 
     def __init__(self, version, virtual, **site):
         super().__init__()
-        if reason := dovecot_packages.why_unavailable(version):
+        if reason := TREES[version].why_unavailable():
             pytest.skip(reason)
         if not has_namespaces():
             pytest.skip("needs network namespaces")
-        dovecot_packages.fetch(version)  # while the mirror can be reached
+        TREES[version].fetch()  # while the mirror can be reached
         self.version, self.virtual, self.site, self.tunnel = version, virtual, site, None
 
     def __enter__(self):
@@ -207,7 +206,7 @@ class Move(contextlib.ExitStack):
                        echo HostKey /etc/ssh/ssh_host_ed25519_key > /etc/ssh/sshd_config
                        id sshd || useradd --system sshd
                        mkdir /run/sshd\n""")
-        self.end_later(scratch.popen([*self.new.entry, *dovecot_packages.command(self.version, "/usr/sbin/sshd", "-D", "-e")]))
+        self.end_later(scratch.popen([*self.new.entry, *TREES[self.version].command("/usr/sbin/sshd", "-D", "-e")]))
         wait_for(lambda: socket.create_connection((NEW, 22)), "sshd listens").close()
 
     def start_tunnel(self):

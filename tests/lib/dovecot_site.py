@@ -13,12 +13,15 @@ from pathlib import Path
 
 import pytest
 
-import dovecot_packages
 import scratch
+from debian_trees import Tree
 from managesieve import ManageSieve
 from roost import PASSWORD, Raw, free_port, wait_for
 
-VERSIONS = list(dovecot_packages.RELEASES)
+PACKAGES = ["dovecot-core", "dovecot-imapd", "dovecot-pop3d", "dovecot-lmtpd", "dovecot-sieve", "dovecot-managesieved",
+            "openssh-server", "openssh-client"]  # for the tunnel of a move
+TREES = {"2.3": Tree("Dovecot 2.3", "bookworm", PACKAGES), "2.4": Tree("Dovecot 2.4", "trixie", PACKAGES)}
+VERSIONS = list(TREES)
 MASTER, MASTER_PASSWORD = "boss", "the-master-password"
 SPECIAL_USES = ["Drafts", "Junk", "Sent", "Trash"]
 
@@ -249,7 +252,7 @@ class DovecotSite:
 
     def __init__(self, version, users=("fred", "mary@example.com", "bob@example.com"), groups=None, separator="/", prefix="",
                  compression="lz4", quota="100M", first="", extra=""):
-        if reason := dovecot_packages.why_unavailable(version):
+        if reason := TREES[version].why_unavailable():
             pytest.skip(reason)
         self.version, self.separator, self.prefix, self.compression, self.quota = version, separator, prefix, compression, quota
         self.first, self.extra = first, extra
@@ -289,7 +292,7 @@ class DovecotSite:
         self.write_file("passwd", "".join(map(self.passwd_line, self.hashes)))
 
     def command(self, program, *arguments):
-        return dovecot_packages.command(self.version, program, *arguments)
+        return TREES[self.version].command(program, *arguments)
 
     def start(self):
         self.write()

@@ -1,4 +1,5 @@
 """Hosts that are set up by `roost setup`. Each has a folder for its /etc/roost and /var, and a network of its own."""
+import collections
 import contextlib
 import ctypes
 import fcntl
@@ -7,12 +8,9 @@ import re
 import socket
 import struct
 
-import pytest
-
 import scratch
 from network import CLONE_NEWNET
-from roost import ROOST, Administered, wait_for
-from roost import roost  # noqa: F401
+from roost import ROOST, Administered, free_port, roost, wait_for
 
 SIOCSIFFLAGS, SIOCSIFADDR, IFF_UP = 0x8914, 0x8916, 1
 
@@ -28,6 +26,7 @@ def own_network():
     libc = ctypes.CDLL(None)
     with open("/proc/thread-self/ns/net") as home:
         if libc.unshare(CLONE_NEWNET) != 0:
+            import pytest  # not earlier, because benchmarks use this module, and roost.py takes pytest as the sign of a test
             pytest.skip("a network namespace needs root")
         try:
             with socket.socket() as s:
@@ -94,3 +93,16 @@ class Host(Administered):
             except AssertionError as e:
                 failures[:] = [e]
         wait_for(succeeds, failures)
+
+
+def new_site(directory, *options, program=ROOST):
+    """The installed host of a site. Its sockets are in its own folder, and its ports are free ones on loopback, so it does not need root."""
+    roost("setup", "--dir", directory, "--files-only", "--domain", "example.org", "--host", "127.0.0.1", *options, program=[program])
+    host = Host(directory, "127.0.0.1")
+    host.program = program
+    host.install(program=[program])
+    ports = collections.defaultdict(free_port)
+    for path in host.etc.glob("*.conf"):
+        text = path.read_text().replace("mupdate_server: 127.0.0.1\n", "mupdate_server: 127.0.0.1:3905\n").replace(": /run/", f": {host.root}/")
+        path.write_text(re.sub(r"(?:\*|127\.0\.0\.1):(\d+)", lambda address: f"127.0.0.1:{ports[address[1]]}", text))
+    return host

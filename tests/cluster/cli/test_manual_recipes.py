@@ -14,7 +14,7 @@ import pytest
 
 import scratch
 from addresses import AuthClient
-from hosts import Host, edit, roost
+from hosts import edit, new_site, roost
 from local import Lmtp
 from mta import Smtp
 from project import TOP, config_table, line_of, read
@@ -68,18 +68,6 @@ def run_setup(directory, *options):
     roost("setup", "--dir", directory, "--files-only", *options)
 
 
-def new_site(directory):
-    """The installed host of a site. Its sockets are in its own folder, and its ports are free ones on loopback, so it does not need root."""
-    run_setup(directory, "--domain", "example.org", "--host", "127.0.0.1", "--writers", "1")
-    host = Host(directory, "127.0.0.1")
-    host.install()
-    ports = collections.defaultdict(free_port)
-    for path in host.etc.glob("*.conf"):
-        text = path.read_text().replace("mupdate_server: 127.0.0.1\n", "mupdate_server: 127.0.0.1:3905\n").replace(": /run/", f": {host.root}/")
-        path.write_text(re.sub(r"(?:\*|127\.0\.0\.1):(\d+)", lambda address: f"127.0.0.1:{ports[address[1]]}", text))
-    return host
-
-
 def with_local_paths(host, text):
     """TEXT with its paths replaced by ones that exist without an installation."""
     for directory in re.findall(r": /((?:srv|mnt)/.*)", text):
@@ -96,7 +84,7 @@ def test_every_block_names_its_files():
 @pytest.mark.parametrize("page", [page for page in BLOCKS if page not in CYRUS_PAGES])
 def test_a_new_site_accepts_the_blocks(tmp_path, page):
     """A block can replace the keys of the page's earlier blocks. It can repeat one of setup's keys only if the page says "Setup writes"."""
-    host = new_site(tmp_path)
+    host = new_site(tmp_path, "--writers", "1")
     if page == "sites.md":  # it begins by adding members
         edit(host.etc / "backend-backenda1.conf", "sync_peers:", f"sync_peers: backenda3=127.0.0.1:{free_port()}")
     original = {path: set(SETTING.findall(path.read_text())) for path in host.etc.glob("*.conf")}
@@ -123,7 +111,7 @@ def test_a_new_site_accepts_the_blocks(tmp_path, page):
 
 def test_the_files_for_a_cyrus_cluster_are_accepted(tmp_path):
     """These files do not come from setup."""
-    host = new_site(tmp_path)
+    host = new_site(tmp_path, "--writers", "1")
     roles = {"mupdate.conf": "mupdate", "follow.conf": "mupdate", "backend.conf": "backend", "frontend.conf": "frontend"}
     for block in (block for page in CYRUS_PAGES for block in BLOCKS[page]):
         [name] = block.files
@@ -201,7 +189,7 @@ def start_daemons(host):
 @pytest.mark.slow
 @pytest.mark.parametrize("account", ACCOUNTS)
 def test_a_privileged_password_is_changed(tmp_path, account):
-    host = new_site(tmp_path)
+    host = new_site(tmp_path, "--writers", "1")
     assert {path.name for path in tmp_path.glob("passwords/*")} == {*ACCOUNTS, "ticket_key", "dkim_secret", "login_secret"}
     with contextlib.closing(Smtp()) as relay:
         set_value(host.etc / "backend-backenda1.conf", "smtp_host", relay.address)

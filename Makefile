@@ -14,7 +14,7 @@
 # make torture  hurt a murder under load for SECONDS (1800), with SEED (a new one), then check everything
 # make unnoticed: 200 mail clients live through 120 lost masters, with SEED, and must not notice
 # make year     renames, moves, deletions, restores and kills for SECONDS (1800), with SEED, checked against a model
-# make bench    the measurements of bench/
+# make bench    as root, the headline figures beside Dovecot and Cyrus, with the messages in MAIL_DIR; make bench-all: all other measurements
 # make deps     only install what all tests need
 
 MESON_FLAGS ?=
@@ -23,7 +23,7 @@ PARTS ?= all
 PYTEST = /usr/bin/python3 -m pytest
 
 .NOTPARALLEL:
-.PHONY: all deps deps-build deps-test configure-tests run install uninstall deb test test-all check test-site threads simulate explore fuzz lint format torture unnoticed year bench clean
+.PHONY: all deps deps-build deps-test configure-tests run install uninstall deb test test-all check test-site threads simulate explore fuzz lint format torture unnoticed year bench bench-all clean
 
 # One build serves users and tests. A newer compiler's warnings must not stop it; CI makes them errors. -g1 is enough for stack traces.
 SETUP = CFLAGS="-g1 $$CFLAGS" meson setup build -Dwerror=false $(MESON_FLAGS)
@@ -111,7 +111,11 @@ unnoticed: deps-test all
 year: deps-test all
 	@/usr/bin/python3 tests/cluster/faults/year.py --seconds $(SECONDS) $(if $(SEED),--seed $(SEED)) $(if $(ARCHIVE),--archive $(ARCHIVE))
 
-bench: deps all
+bench: deps-test all
+	@packaging/install-deps bench
+	@bench/headline $(if $(MAIL_DIR),--mail "$(MAIL_DIR)")
+
+bench-all: deps all
 	@packaging/install-deps bench
 	@bench/directory
 	@bench/replication

@@ -177,7 +177,7 @@ class Client(threading.Thread):
             self.is_lost(op)
             return None
         if status == "NO" and ("is not known" in text or (op.kind == "create" and "the directory cannot be reached" in text)):
-            # The frontend has lost the server meanwhile, or the server the directory (docs/reference/limits.md).
+            # The frontend has lost the server meanwhile, or the server the directory (docs/reference/cluster.md).
             self.imap.selected = None
             op.data["text"] = text
             self.is_lost(op)

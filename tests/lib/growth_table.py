@@ -224,7 +224,7 @@ SECTIONS = [
     *(rows(COLLECTION_ROUTES, BASE=f"{owner}/{path}", KIND=kind) for owner in OWNERS for kind, path in KINDS.items()),
     *(rows(COLLECTION_COMMANDS, KIND=kind) for kind in KINDS),
     *map(rows, (SHARING, DOMAINS, ACCESS, REFUSED, SERVERS, HAND_OVERS)),
-    # docs/reference/limits.md lists the rest.
+    # docs/reference/scale.md lists the rest.
     rows("<GET /trace?user=|roost trace --user >$ann", "it reads the trace record, which grows up to `trace_size`"),
     rows("GET /users/$ann/refused-logins", "it reads two lists of the audit log, which grow up to 10,000 entries"),
     rows("roost <user list|user search|alias list|group list|folder list|quota list|mailbox list|undelete --users --list|mupdate export -C $mupdate>", "it prints the complete site"),

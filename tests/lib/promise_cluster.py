@@ -28,7 +28,7 @@ LASTING_PROBLEMS = {"disk_low", "mail_deferred", "quarantined", "salvaged", "fil
                     "certificate_expiring"}
 # Faults up to these durations only change the order of events.
 HARMLESS_MS = {"slow": 60, "chaos": 60, "delay": 20, "stall": 150, "hang": 150, "cut": 150}
-# A member ends if its disk hangs, or has no room to cut its journal (docs/reference/limits.md).
+# A member ends if its disk hangs, or has no room to cut its journal (docs/reference/cluster.md).
 FATAL_DISK = r"\.hangs |driver\.truncate\.failed .*No space left"
 # These faults can keep the directory's news from a frontend.
 FRONTEND_CUT_OFF = r"mupdate|frontend:[^/ ]*/(main|\*)|^(cut|delay|reset).*frontend|^(crash|fail),frontend|^chaos"

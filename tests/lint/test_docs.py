@@ -7,7 +7,9 @@ from project import TOP, fail_on, read, tracked
 SOURCES = ("src", "tests", "bench", "packaging")
 # What a recipe adds; and a word in capitals stands for a name.
 EXAMPLES = re.compile(r"thing_|cmd_xcount\.c|entry_comment\.c|[A-Z]{4}")
-MAX_OPERATOR_WORDS = 38_000
+MAX_MANUAL_WORDS = 150_000
+MAX_REFERENCE_PAGES = 45
+MAX_WORDS = {"README.md": 900, "docs/reference/limits.md": 1500, "bench/README.md": 1200}
 
 
 def pages():
@@ -46,7 +48,30 @@ def test_sources_name_pages_that_exist():
              for page in re.findall(r"\bdocs/[a-z/-]+\.md", read(name)) if not os.path.exists(os.path.join(TOP, page))])
 
 
-def test_operators_pages_stay_short():
-    """Words are counted as by `wc -w docs/*.md README.md`."""
-    words = sum(len(read(page).split()) for page in pages() if page == "README.md" or os.path.dirname(page) == "docs")
-    assert words <= MAX_OPERATOR_WORDS, "move details that no task needs to docs/reference"
+def pages_in(*folders):
+    return [page for page in pages() if os.path.dirname(page) in folders]
+
+
+def test_the_manual_stays_short():
+    """Words are counted as by `wc -w`."""
+    words = sum(len(read(page).split()) for page in pages_in("docs", "docs/reference"))
+    assert words <= MAX_MANUAL_WORDS, "remove what another page already says"
+    assert len(pages_in("docs/reference")) <= MAX_REFERENCE_PAGES, "a subject has at most one page of reference"
+    fail_on([f"{page} has more than {most} words" for page, most in MAX_WORDS.items() if len(read(page).split()) > most])
+
+
+def test_the_readme_first_says_what_roost_is():
+    assert {"IMAP", "Cyrus", "murder", "MUPDATE"} <= set(re.findall(r"\w+", " ".join(read("README.md").split()[:100])))
+
+
+def test_every_page_is_in_its_index():
+    def is_listed(page, index):
+        return re.search(rf"\]\({re.escape(os.path.relpath(page, os.path.dirname(index) or '.'))}[)#]", read(index))
+    indexes = {"docs": "README.md", "docs/reference": "docs/reference/README.md", "bench/figures": "bench/README.md"}
+    fail_on([f"{index} does not link to {page}" for folder, index in indexes.items() for page in pages_in(folder)
+             if page != index and not is_listed(page, index)])
+
+
+def test_a_reference_page_has_its_limits_at_the_end():
+    fail_on([f"{page}: its section Limits is not the last" for page in pages_in("docs/reference")
+             if "Limits" in re.findall(r"(?m)^## (.*)", read(page))[:-1]])

@@ -1,4 +1,4 @@
-/* dav_limits.h - the fixed limits of CalDAV and CardDAV (docs/reference/limits.md). */
+/* dav_limits.h - the fixed limits of CalDAV and CardDAV (docs/reference/dav.md). */
 #ifndef ROOST_PROTOCOL_DAV_LIMITS_H
 #define ROOST_PROTOCOL_DAV_LIMITS_H
 

@@ -10,6 +10,7 @@ import pytest
 
 import internet
 from internet import PUBLIC_NAME
+from packaged import blocks
 from registry import Registry
 from roost import wait_for
 
@@ -212,7 +213,7 @@ def test_a_lost_host_is_removed_and_stays_out_when_it_starts_again(site):
         smtp.sendmail("fred@example.org", "pat@example.net", internet.message("fred@example.org", "pat@example.net", uncopied := internet.new_subject()))
     fourth.sh("sync")
     fourth.cut_power()
-    second.sh("roost host remove fourth.example.org")
+    second.sh(blocks("lost-host.md", "Remove a host")[0].replace("third", "fourth"))
     assert_serves(site, second)
     second.until("roost status --check", 180)
     fourth.boot()

@@ -19,6 +19,16 @@ TREE = Tree("Cyrus", "trixie", ["cyrus-imapd", "cyrus-caldav", "cyrus-murder", "
 available = TREE.is_available
 REUSES = 100000  # connections that a process serves
 
+# Xapian needs conversations, and IMAP's SEARCH uses it only for fuzzy searches. SQUAT is a hundred times slower.
+SEARCH_INDEX = """conversations: yes
+search_engine: xapian
+search_fuzzy_always: yes
+search_index_headers: no
+search_batchsize: 8192
+defaultsearchtier: data
+datasearchpartition-default: {}/search
+"""
+
 
 def run(program, *arguments, **more):
     """PROGRAM is one of Cyrus's own, or an absolute path."""
@@ -49,17 +59,18 @@ def halt_master(process):
 
 
 class Cyrus:
-    """HASHES: the passwords are those of peer_logins.py, and not "pw". saslauthd checks and caches them."""
+    """HASHES: the passwords are those of peer_logins.py, and not "pw". saslauthd checks and caches them.
+    SEARCHES: it has a full-text index, which index() fills."""
 
-    def __init__(self, directory, users, imap_port, lmtp_port, hashes=False):
-        self.dir, self.users, self.hashes = directory, users, hashes
+    def __init__(self, directory, users, imap_port, lmtp_port, hashes=False, searches=False):
+        self.dir, self.users, self.hashes, self.searches = directory, users, hashes, searches
         self.imap, self.lmtp = f"127.0.0.1:{imap_port}", f"127.0.0.1:{lmtp_port}"
         self.more_settings = self.more_services = ""
         self.process = self.saslauthd = None
 
     def write(self):
         shutil.rmtree(self.dir, ignore_errors=True)
-        for sub in ("conf/socket", "conf/log", "conf/db", "spool/stage."):
+        for sub in ("conf/socket", "conf/log", "conf/db", "spool/stage.", "search"):
             os.makedirs(f"{self.dir}/{sub}")
         with open(f"{self.dir}/imapd.conf", "w") as f:
             f.write(f"""admins: cyrus
@@ -86,6 +97,7 @@ servername: bench
 duplicatesuppression: no
 munge8bit: no
 syslog_prefix: bench
+{SEARCH_INDEX.format(self.dir) if self.searches else ''}
 {self.more_settings}""")
         conf = f"-C {self.dir}/imapd.conf"
         with open(f"{self.dir}/cyrus.conf", "w") as f:
@@ -128,6 +140,11 @@ EVENTS {{
         self.process = start_master(self.dir)
         self.admin().logout()
 
+    def index(self, user):
+        """Index the user's mail, and compact the index."""
+        for options in ["-i", "-u", user], ["-z", "data", "-t", "data", "-u", user]:
+            run("squatter", "-C", f"{self.dir}/imapd.conf", *options, stderr=subprocess.DEVNULL)
+
     def admin(self):
         host, port = self.imap.split(":")
         end = time.monotonic() + 30
@@ -159,31 +176,14 @@ class CyrusJmap(Cyrus):
     """With JMAP, which needs conversations, and Xapian for its searches. It takes previews from the annotation /comment."""
 
     def __init__(self, directory, users, imap_port, lmtp_port, http_port):
-        super().__init__(directory, users, imap_port, lmtp_port)
+        super().__init__(directory, users, imap_port, lmtp_port, searches=True)
         self.imap_port, self.http_port = imap_port, http_port
         self.more_services = f' http cmd="httpd -C {directory}/imapd.conf" listen="127.0.0.1:{http_port}" prefork=2\n'
-        self.more_settings = f"""httpmodules: jmap
+        self.more_settings = """httpmodules: jmap
 httpallowcompress: no
-conversations: yes
-conversations_db: twoskip
 conversations_counted_flags: \\Draft \\Flagged $HasAttachment
 jmap_preview_annot: /shared/comment
-search_engine: xapian
-search_index_headers: no
-search_batchsize: 8192
-defaultsearchtier: data
-datasearchpartition-default: {directory}/search
 """
-
-    def write(self):
-        super().write()
-        os.mkdir(f"{self.dir}/search")
-        shutil.chown(f"{self.dir}/search", "mail", "mail")
-
-    def index(self, user):
-        """Index the user's mail, and compact the index."""
-        for options in ["-i", "-u", user], ["-z", "data", "-t", "data", "-u", user]:
-            run("squatter", "-C", f"{self.dir}/imapd.conf", *options, stderr=subprocess.DEVNULL)
 
 
 class CyrusMupdate:

@@ -8,7 +8,7 @@ from typing import Callable
 import cold_mail
 import samples
 from cold_disk import run as run_program
-from day_clients import OVERVIEW, SEARCHED_WORD, ok
+from day_clients import OVERVIEW, ok
 from headline_report import Row
 from headline_run import Failure, Figures, Run
 from headline_variants import Backend, Pair
@@ -21,8 +21,8 @@ MESSAGES_AT_LOGIN = 5
 READS = {  # the label and the command
     "fetch-list": ("FETCH of the list of {count:,} messages", f"FETCH 1:* {OVERVIEW}"),
     "fetch-bodies": ("FETCH of their bodies", "FETCH 1:* (BODY.PEEK[])"),
-    "search-header": ("SEARCH SUBJECT", "SEARCH SUBJECT razor"),
-    "search-body": ("SEARCH BODY, with an index", f"SEARCH BODY {SEARCHED_WORD}"),
+    "search-header": ("SEARCH SUBJECT", "SEARCH SUBJECT {subject}"),
+    "search-body": ("SEARCH BODY, with an index", "SEARCH BODY {body}"),
     "sort": ("SORT by date", "SORT (REVERSE DATE) UTF-8 ALL")}
 DAY = {"day: processor seconds": "processor time, s", "day: MB written": "MB written", "day: private MB": "private memory, MB"}
 
@@ -65,7 +65,7 @@ def rates(run: Run) -> None:
     def log_in(server: Server, seconds: float) -> Figures:
         options = "--connections", IMAP_CONNECTIONS // LOGIN_PROCESSES, "--seconds", seconds
         return run.load(server, "login", logins_of(server, users), *options, processes=LOGIN_PROCESSES)
-    with run.group(users, Pair if "deliveries-pair" in run.a.only else None, storage="sdbox", spare=IMAP_CONNECTIONS):
+    with run.group(users, Pair if "deliveries-pair" in run.a.only else None, spare=IMAP_CONNECTIONS):
         run.prepare("first mail", 60, lambda server: cold_mail.deliver(server.lmtp, cold_mail.plan(run.corpus, "real", len(users), MESSAGES_AT_LOGIN), 4))
         run.prepare("first logins", 60, lambda server: count_messages(server, users))
         pairs = [server for server in run.servers if isinstance(server, Pair)]
@@ -109,12 +109,13 @@ def agree(one: list[bytes], other: list[bytes]) -> bool:
 
 def reads(run: Run) -> None:
     mail = cold_mail.plan(run.corpus, "real", 1, run.a.messages)
-    with run.group([USER], storage="mdbox", searches=True):
+    with run.group([USER], searches=True):
         run.prepare("fill", 90, lambda server: cold_mail.send(server.lmtp, mail))
         run.prepare("compact", 60, lambda server: server.tidy())
-        run.prepare("index", 90, lambda server: server.index(USER))
+        run.prepare("index", 120, lambda server: server.index(USER))
         for label, command in (READS[key] for key in READS if key in run.a.only):
             row, answers = run.add(label.format(count=len(mail)) + ", ms"), {}
+            command = command.format(subject=run.a.subject_word, body=run.a.body_word)
             for server in run.working():
                 with run.attempt(server.name, 30, row.failures), server.connect(USER) as c:
                     answers[server.name] = checked_answer(c, command, mail)
@@ -134,7 +135,7 @@ def select(run: Run) -> None:
             if count != run.a.large:
                 raise Failure(f"the mailbox has {count} messages")
             ok(c.store("1:*", "+FLAGS.SILENT", r"(\Seen)"))
-    with run.group([USER], Backend if "select-backend" in run.a.only else None, storage="mdbox"):
+    with run.group([USER], Backend if "select-backend" in run.a.only else None):
         run.prepare("fill", 90, fill)
         time_command(run, run.add(f"SELECT of {run.a.large:,} messages, ms"), "SELECT INBOX")
         run.split_off(Backend.name, "the same at Roost's backend, without a frontend, ms")
@@ -142,32 +143,31 @@ def select(run: Run) -> None:
 
 def day(run: Run) -> None:
     failures: dict[str, str] = {}
-    options = "--roost", run.a.roost, "--dir", run.top, "--idle", 1, *(["--mail", run.a.mail] if run.a.mail else []), *run.a.day_options.split()
+    options = "--roost", run.a.roost, "--dir", run.a.dir, "--idle", 1, *(["--mail", run.a.mail] if run.a.mail else []), *run.a.day_options.split()
     figures = run.other_benchmark("day", 540, failures, *options)
     run.rows += [Row(f"an ordinary day: {label}", values=figures[key] if figures else {}, failures=failures) for key, label in DAY.items()]
 
 
 def disk(run: Run) -> None:
-    """Counts the growth, because reserves of a fixed size would dominate so small a site."""
+    """All files but the logs count. Roost has its search index, and the peers have none."""
     users = user_names(run.a.disk_users)
     mail = cold_mail.plan(run.corpus, "real", len(users), min(1000, run.a.messages))
-    size, empty = sum(len(d.message()) for d in mail), {}
+    size = sum(len(d.message()) for d in mail)
 
     def allocated(server: Server) -> int:
         os.sync()
         return int(run_program("du", "-s", "-B1", "--exclude=*/dovecot/log", "--exclude=*/roost-host.*/[a-z]*.log", server.directory).split()[0])
 
     def fill(server: Server) -> None:
-        empty[server.name] = allocated(server)
         cold_mail.deliver(server.lmtp, mail, 8)
         if count_messages(server, users) != len(mail):
             raise Failure("messages are missing")
 
     def measure(label: str) -> None:
-        run.add(label).values = {server.name: (allocated(server) - empty[server.name]) / size for server in run.working()}
-    with run.group(users, storage="mdbox", compresses=True):
-        run.prepare("fill", 120, fill)
-        measure("disk space for a byte of new mail")
+        run.add(label).values = {server.name: allocated(server) / size for server in run.working()}
+    with run.group(users, compresses=True):
+        run.prepare("fill", 180, fill)
+        measure(f"disk space for a byte of mail, with {size / 1e6:,.0f} MB of new mail")
         run.prepare("compact", 60, lambda server: server.tidy())
         measure("the same after `roost compact`")
 

@@ -59,12 +59,14 @@ class Run:
             self.report(f"{name} failed: {failures[name]}")
 
     @contextlib.contextmanager
-    def group(self, users: list[str], variant: Optional[Callable[..., Server]] = None, **dovecot: Any) -> Iterator[None]:
-        """New servers with these USERS. VARIANT is a further layout of Roost. DOVECOT are the options that suit the group best."""
+    def group(self, users: list[str], variant: Optional[Callable[..., Server]] = None, searches: bool = False, **dovecot: Any) -> Iterator[None]:
+        """New servers with these USERS. VARIANT is a further layout of Roost. With SEARCHES, the peers have a full-text index, which
+        other groups spare them. DOVECOT are the options that suit the group best."""
         with tempfile.TemporaryDirectory(dir=self.top) as path, contextlib.ExitStack() as stack:
             os.chmod(path, 0o755)
             makers: dict[str, Callable[[pathlib.Path], Server]] = {
-                "Roost": lambda d: Roost(d, users, self.a.roost), "Dovecot": lambda d: Dovecot(d, users, **dovecot), "Cyrus": lambda d: Cyrus(d, users)}
+                "Roost": lambda d: Roost(d, users, self.a.roost), "Dovecot": lambda d: Dovecot(d, users, searches=searches, **dovecot),
+                "Cyrus": lambda d: Cyrus(d, users, searches)}
             names = list(self.a.servers)
             if variant and "Roost" in names:
                 makers["variant"] = functools.partial(variant, users=users, executable=self.a.roost)

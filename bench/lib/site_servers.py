@@ -10,7 +10,6 @@ import pathlib
 import re
 import socket
 import ssl
-import subprocess
 import tempfile
 import time
 from typing import Any, Iterator
@@ -207,37 +206,34 @@ class Peer(Server):
     def halt(self) -> None:
         self.peer.halt()
 
-
-class Dovecot(Peer):
-    """OPTIONS are those of dovecot.Dovecot."""
-    name = "Dovecot"
-
-    def __init__(self, directory: pathlib.Path, users: list[str], **options: Any) -> None:
-        super().__init__(directory, users)
-        self.peer = dovecot.Dovecot(str(directory / "dovecot"), users, free_port(), self.lmtp, self.imaps, make_certificate(directory), hashes=True, **options)
-
-    def daemons(self) -> dict[str, int]:
-        return {"dovecot": self.peer.process.pid}
-
     def index(self, user: str) -> None:
         self.peer.index(user)
 
 
+class Dovecot(Peer):
+    """mdbox reads and writes faster than sdbox. OPTIONS are those of dovecot.Dovecot."""
+    name = "Dovecot"
+
+    def __init__(self, directory: pathlib.Path, users: list[str], **options: Any) -> None:
+        super().__init__(directory, users)
+        self.peer = dovecot.Dovecot(str(directory / "dovecot"), users, free_port(), self.lmtp, self.imaps, make_certificate(directory),
+                                    storage="mdbox", hashes=True, **options)
+
+    def daemons(self) -> dict[str, int]:
+        return {"dovecot": self.peer.process.pid}
+
+
 class Cyrus(Peer):
-    """SQUAT is the index that finds what a search without an index finds, and it costs a delivery nothing."""
     name = "Cyrus"
 
-    def __init__(self, directory: pathlib.Path, users: list[str]) -> None:
+    def __init__(self, directory: pathlib.Path, users: list[str], searches: bool) -> None:
         super().__init__(directory, users)
         certificate, key = make_certificate(directory)
         run("chown", "mail", key)
-        self.peer = cyrus.Cyrus(str(directory / "cyrus"), users, free_port(), self.lmtp, hashes=True)
+        self.peer = cyrus.Cyrus(str(directory / "cyrus"), users, free_port(), self.lmtp, hashes=True, searches=searches)
         self.peer.more_services = f' imaps cmd="imapd -C {self.peer.dir}/imapd.conf -s -U {cyrus.REUSES}" listen="127.0.0.1:{self.imaps}" prefork=16\n'
         # No client resumes a session, so a database of them would only cost time.
-        self.peer.more_settings = f"tls_server_cert: {certificate}\ntls_server_key: {key}\ntls_session_timeout: 0\nsearch_engine: squat\n"
+        self.peer.more_settings = f"tls_server_cert: {certificate}\ntls_server_key: {key}\ntls_session_timeout: 0\n"
 
     def daemons(self) -> dict[str, int]:
         return {"cyrus": self.peer.process.pid, "saslauthd": self.peer.saslauthd.pid}
-
-    def index(self, user: str) -> None:
-        cyrus.run("squatter", "-C", f"{self.peer.dir}/imapd.conf", "-u", user, stderr=subprocess.DEVNULL)

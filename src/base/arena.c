@@ -41,6 +41,15 @@ void arena_fini(struct arena *a)
 	}
 }
 
+size_t arena_size(const struct arena *a)
+{
+	size_t size = 0;
+
+	for (const struct arena_block *b = a->blocks; b != NULL; b = b->next)
+		size += sizeof(*b) + b->size;
+	return size;
+}
+
 static struct arena_block *add_block(struct arena *a, size_t n)
 {
 	size_t size = a->blocks == NULL ? ARENA_FIRST_BLOCK : a->blocks->size * 2;

@@ -19,6 +19,8 @@ typedef void arena_cleanup_fn(void *obj);
 
 /* Run the clean-ups, newest first, and free everything; the arena is empty and usable again. */
 void arena_fini(struct arena *a);
+/* The bytes that the arena has taken from the heap, including those that it has not handed out. */
+size_t arena_size(const struct arena *a);
 /* N bytes aligned for any type, uninitialised / zeroed; they live until arena_fini(). */
 void *arena_alloc(struct arena *a, size_t n) __attribute__((returns_nonnull));
 void *arena_zalloc(struct arena *a, size_t n) __attribute__((returns_nonnull));

@@ -175,6 +175,5 @@ bool sieve_lex_string(struct sieve_parser *p, struct bytes *string_r)
 	if ((p->script->required & EXT(ENCODED)) != 0 && p->text.n > 0 && !decode_characters(p))
 		return false;
 	*string_r = p->text.n > 0 ? arena_copy(&p->script->arena, buffer_bytes(&p->text)) : BYTES_LIT("");
-	p->script->size += p->text.n + _Alignof(max_align_t);
 	return true;
 }

@@ -14,7 +14,6 @@
 
 void *sieve_script_alloc(struct sieve_parser *p, size_t size)
 {
-	p->script->size += size;
 	return arena_zalloc(&p->script->arena, size);
 }
 
@@ -100,7 +99,6 @@ static bool parse_head(struct sieve_parser *p, struct sieve_node *n, bool is_tes
 	/* What is unknown may be meant for another server (RFC 5463 section 4). */
 	if ((p->script->required & EXT(IHAVE)) != 0 && n->row == NULL) {
 		n->error = arena_str(&p->script->arena, bytes_of(p->why->what));
-		p->script->size += strlen(n->error);
 		return true;
 	}
 	p->line = n->line;
@@ -215,7 +213,6 @@ static struct sieve_script *compile_sieve_text(struct bytes text, sieve_extensio
 	struct sieve_parser p = { .line = 1, .script = s, .why = &fault, .range_room = REGEX_RANGE_ROOM };
 
 	p.regex_room = REGEX_ROOM + REGEX_ROOM_PER_BYTE * text.n;
-	s->size = sizeof(*s);
 	s->required = EXT(OCTET) | EXT(CASEMAP);
 	s->allowed = allowed | s->required;
 	if (text.n > 0 && !parse_script(&p, text)) {
@@ -237,7 +234,7 @@ void sieve_script_free(struct sieve_script **s)
 
 size_t sieve_script_size(const struct sieve_script *s)
 {
-	return s->size;
+	return sizeof(*s) + arena_size(&s->arena) + s->regex_bytes;
 }
 
 struct sieve_script *sieve_compile(struct bytes text, sieve_extensions_t allowed, struct fault *why)

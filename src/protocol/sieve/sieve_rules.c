@@ -86,7 +86,7 @@ static bool rule_regexes(struct sieve_parser *p, struct sieve_node *n)
 		if (size > p->regex_room)
 			return SIEVE_REFUSE(p, "the regular expressions take too much memory");
 		p->regex_room -= size;
-		p->script->size += size;
+		p->script->regex_bytes += size;
 	}
 	return true;
 }

@@ -208,7 +208,7 @@ extern const struct sieve_row sieve_control_rows[], sieve_action_rows[], sieve_f
 
 struct sieve_script {
 	struct arena arena;
-	size_t size;
+	size_t regex_bytes; /* of the compiled expressions, which are outside the arena */
 	uint64_t hash;
 	sieve_extensions_t allowed, required;
 	struct sieve_node *commands;

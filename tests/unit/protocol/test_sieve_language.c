@@ -350,6 +350,18 @@ static void what_cyrus_accepts_works(void **state)
 	assert_true(sieve_extensions_read(BYTES_LIT("processcalendar vnd.cyrus.implicit_keep_target"), &set, &w.why));
 }
 
+static void a_script_counts_the_unused_room_of_its_arena(void **state)
+{
+	struct sieve_script *s = sieve_compile(BYTES_LIT("keep;"), SIEVE_ALL_EXTENSIONS, &w.why);
+	struct arena smallest = { 0 };
+
+	(void)state;
+	(void)arena_alloc(&smallest, 1);
+	assert_true(sieve_script_size(s) > arena_size(&smallest));
+	arena_fini(&smallest);
+	sieve_script_free(&s);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -366,6 +378,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(mime_replies_are_encoded_part_by_part, begin, end),
 		cmocka_unit_test_setup_teardown(denotify_cancels_by_id_and_priority, begin, end),
 		cmocka_unit_test_setup_teardown(what_cyrus_accepts_works, begin, end),
+		cmocka_unit_test_setup_teardown(a_script_counts_the_unused_room_of_its_arena, begin, end),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

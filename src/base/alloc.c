@@ -2,11 +2,14 @@
 #include "alloc.h"
 
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+static atomic_size_t released_bytes;
 
 static _Noreturn void out_of_memory(size_t n)
 {
@@ -66,4 +69,14 @@ char *must_printf(const char *fmt, ...)
 	if (n < 0)
 		out_of_memory(0);
 	return s;
+}
+
+void alloc_note_released(size_t n)
+{
+	released_bytes += n;
+}
+
+size_t alloc_released_bytes(void)
+{
+	return released_bytes;
 }

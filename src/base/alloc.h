@@ -16,6 +16,12 @@ char *must_strdup(const char *s) __attribute__((malloc, returns_nonnull));
 /* printf into fresh memory. */
 char *must_printf(const char *fmt, ...) __attribute__((malloc, returns_nonnull, format(printf, 1, 2)));
 
+/* Report that a cache has freed N bytes while the process may be idle, so that they are returned to the system. Any
+ * thread. */
+void alloc_note_released(size_t n);
+/* The sum of those reports. */
+size_t alloc_released_bytes(void);
+
 /* Makes room for one more element of SIZE bytes in ARRAY, which holds COUNT and has room for *CAP, and returns the
  * array. An empty array is NULL with a capacity of 0. The capacity begins at 16, and then doubles. */
 static inline void *must_grow(void *array, size_t count, size_t *cap, size_t size)

@@ -86,7 +86,7 @@ static bool find_old_body(struct renewal *r, struct store_view *v, size_t *left,
 			break;
 		r->at = body;
 		r->unnoted_bodies++;
-		result = store_view_structure(v, body, &structure, &why);
+		result = store_view_scan_structure(v, body, &structure, &why);
 		if (result != STORE_OK && result != STORE_NO_MAILBOX)
 			log_skipped_body(body, &why);
 		if (result == STORE_OK && mime_blob_is_old(structure) && body_find(v, body, h_r, &why) == BODY_OK) {

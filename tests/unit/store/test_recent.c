@@ -1,6 +1,7 @@
 /* Recent mail: it is found without a scan, packed while its segments stay, and each copy stands in for the other. */
 #include "pack_lib.h"
 
+#include "alloc.h"
 #include "clock.h"
 #include "pack_cache.h"
 #include "pack_reader.h"
@@ -44,10 +45,10 @@ static struct store *open_packed(const char *name)
 	return s;
 }
 
-static enum pack_result read_last_packed(struct store *s, bool may_wait)
+static enum pack_result read_packed(struct store *s, lsn_t body, bool may_wait)
 {
 	struct pack_reader r = { .packs = s->packs, .may_wait = true };
-	struct pack_key at = { PACK_MESSAGES, 0, last_packable(s) };
+	struct pack_key at = { PACK_MESSAGES, 0, body };
 	enum pack_result result;
 	struct bytes first;
 
@@ -57,6 +58,11 @@ static enum pack_result read_last_packed(struct store *s, bool may_wait)
 	result = pack_borrow(&r, 0, 1, &first, NULL);
 	pack_reader_fini(&r);
 	return result;
+}
+
+static enum pack_result read_last_packed(struct store *s, bool may_wait)
+{
+	return read_packed(s, last_packable(s), may_wait);
 }
 
 static void only_blocks_in_use_stay_cached(void **state)
@@ -84,6 +90,7 @@ static void only_blocks_in_use_stay_cached(void **state)
 static void a_large_cache_drains_gradually(void **state)
 {
 	struct cached_key key = { .kind = CACHED_SUMMARY_BLOCK, .packs = UINT64_MAX };
+	const size_t released = alloc_released_bytes();
 
 	for (key.position = 0; key.position < 20; key.position++) {
 		struct cached *c = pack_cache_new(key);
@@ -96,6 +103,7 @@ static void a_large_cache_drains_gradually(void **state)
 	pack_cache_set_draining(true);
 	pack_cache_shrink(PACK_CACHE_REUSE_MS + 5000);
 	pack_cache_set_draining(false);
+	assert_int_equal((alloc_released_bytes() - released) >> 20, 5);
 	for (key.position = 0; key.position < 20; key.position++) {
 		struct cached *c = pack_cache_get(key);
 
@@ -136,6 +144,30 @@ static void drop_segments(struct store *s)
 	age_journal(s);
 	must_compact(s, (struct store_compact_options){ 0 });
 	assert_true(store_first_lsn(s) > last);
+}
+
+static void scan_structures(struct store *s, lsn_t up_to)
+{
+	struct store_view *v = store_view_open(s, NULL);
+	struct bytes structure;
+
+	for (lsn_t body = 0; (body = store_view_next_body(v, body)) != 0 && body <= up_to;)
+		assert_int_equal(store_view_scan_structure(v, body, &structure, NULL), STORE_OK);
+	store_view_close(&v);
+}
+
+static void a_scan_keeps_a_block_until_its_last_message(void **state)
+{
+	struct store *s = open_packed("scanned");
+	const lsn_t last = last_packable(s);
+
+	drop_segments(s);
+	pack_cache_forget_all(s->packs->instance);
+	scan_structures(s, last - 1);
+	assert_int_equal(read_packed(s, last, false), PACK_OK);
+	scan_structures(s, UINT64_MAX);
+	assert_int_equal(read_packed(s, last, false), PACK_WOULD_WAIT);
+	store_close(&s);
 }
 
 static void flip_entry(struct store *s, lsn_t lsn, off_t offset)
@@ -355,6 +387,7 @@ int main(void)
 		cmocka_unit_test(only_blocks_in_use_stay_cached),
 		cmocka_unit_test(a_large_cache_drains_gradually),
 		cmocka_unit_test(only_packs_in_use_stay_open),
+		cmocka_unit_test(a_scan_keeps_a_block_until_its_last_message),
 		cmocka_unit_test(only_wrong_or_missing_hints_cause_a_scan),
 		cmocka_unit_test(packing_waits_for_enough_mail_and_for_replicas),
 		cmocka_unit_test(a_steady_flow_is_packed_and_summarized_in_few_jobs),

@@ -126,6 +126,7 @@ static void drain_cache(uint64_t now_ms, struct list *unused)
 		if (due_ms > now_ms)
 			break;
 		pack_cache.drained_ms = due_ms + c->bytes / DRAINED_BYTES_PER_MS;
+		alloc_note_released(c->bytes);
 		drop_cached(c, unused);
 	}
 }

@@ -254,6 +254,14 @@ static enum pack_result load_block(struct pack_reader *r, size_t number, struct 
 	return PACK_OK;
 }
 
+static bool is_last_to_begin_in_block(const struct pack_reader *r)
+{
+	const struct extent *e = &r->extent->extent;
+	const struct extent_block *b = &e->blocks[r->block_number];
+
+	return r->item + 1 == e->item_count || e->items[r->item + 1].start - b->start >= b->size;
+}
+
 /* The bytes of the item from OFFSET to the end of their block, which may go beyond the item. */
 static enum pack_result piece_at(struct pack_reader *r, uint64_t offset, struct bytes *piece_r, struct fault *why)
 {
@@ -263,9 +271,12 @@ static enum pack_result piece_at(struct pack_reader *r, uint64_t offset, struct 
 
 	if (r->block == NULL || position - e->blocks[r->block_number].start >= e->blocks[r->block_number].size)
 		result = load_block(r, extent_block_at(e, position), why);
-	if (result == PACK_OK)
-		*piece_r = bytes_from(buffer_bytes(&r->block->block), position - e->blocks[r->block_number].start);
-	return result;
+	if (result != PACK_OK)
+		return result;
+	if (r->is_scan && is_last_to_begin_in_block(r))
+		pack_cache_forget(r->block->key);
+	*piece_r = bytes_from(buffer_bytes(&r->block->block), position - e->blocks[r->block_number].start);
+	return PACK_OK;
 }
 
 /* The extent may have been superseded and erased since it was looked up. */

@@ -15,11 +15,12 @@ enum pack_result {
 	PACK_DAMAGED,    /* with WHY, which names the file */
 };
 
-/* Set the first three members, and zero the others. */
+/* Set the first four members, and zero the others. */
 struct pack_reader {
 	struct packs *packs;
 	bool may_wait;
 	bool bypasses_cache; /* blocks come from the files as they are now, and are not kept */
+	bool is_scan;        /* items are read once and in order, so a block leaves the cache with its last item */
 
 	struct pack_key at;
 	struct cached *extent, *block;

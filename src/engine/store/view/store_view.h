@@ -131,6 +131,9 @@ enum store_result store_view_summary(struct store_view *v, const struct message 
                                      struct fault *why);
 /* The same for a body whose mailbox is not known, which is much slower for old mail. */
 enum store_result store_view_structure(struct store_view *v, lsn_t body, struct bytes *structure_r, struct fault *why);
+/* The same for a walk through all bodies in the order of their LSNs. It leaves nothing behind in the cache of packs. */
+enum store_result store_view_scan_structure(struct store_view *v, lsn_t body, struct bytes *structure_r,
+                                            struct fault *why);
 /* Whether store_view_summary() and body_of() would not wait for the disk. Missing pages of the index are added to
  * MISSES, which may be NULL. Calling store_view_summary() on another thread loads all that is missing. */
 struct kv_misses;

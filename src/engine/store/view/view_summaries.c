@@ -38,6 +38,18 @@ enum store_result store_view_structure(struct store_view *v, lsn_t body, struct 
 	return store_view_summary(v, &(struct message){ .body = body }, structure_r, why);
 }
 
+enum store_result store_view_scan_structure(struct store_view *v, lsn_t body, struct bytes *structure_r,
+                                            struct fault *why)
+{
+	enum store_result result;
+
+	v = view_part(v, &body);
+	v->lookup.messages.is_scan = true;
+	result = store_view_structure(v, body, structure_r, why);
+	v->lookup.messages.is_scan = false;
+	return result;
+}
+
 bool store_view_sort_keys(struct store_view *v, const struct message *m, struct bytes *keys_r)
 {
 	struct message own;

@@ -16,9 +16,10 @@ from watched import WatchedMurder, get
 USERS = [f"user{number}" for number in range(21)]
 KEPT_MESSAGES = 20
 # Caches, delays and the journal are small, so that the first half fills the caches and has many rounds of packing.
+# `pack_cache` is not set: its smallest size would fill late, and by default it drains.
 SETTINGS = {"log_level": "info", "lease_ms": 5000, "expunge_delay": 60,
             "journal_segment_size": "1M", "journal_checkpoint": "256K", "journal_keep": "256K",
-            "pack_cache": "1M", "mailbox_cache": "1M", "jmap_cache": "256K", "dav_cache": "256K", "sieve_cache": "64K"}
+            "mailbox_cache": "64K", "jmap_cache": "64K", "dav_cache": "64K", "sieve_cache": "16K"}
 
 
 class SoakSite(WatchedMurder):

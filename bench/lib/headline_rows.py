@@ -110,7 +110,7 @@ def agree(one: list[bytes], other: list[bytes]) -> bool:
 def reads(run: Run) -> None:
     mail = cold_mail.plan(run.corpus, "real", 1, run.a.messages)
     with run.group([USER], searches=True):
-        run.prepare("fill", 90, lambda server: cold_mail.send(server.lmtp, mail))
+        run.prepare("fill", 150, lambda server: cold_mail.send(server.lmtp, mail))
         run.prepare("compact", 60, lambda server: server.tidy())
         run.prepare("index", 120, lambda server: server.index(USER))
         for label, command in (READS[key] for key in READS if key in run.a.only):
@@ -136,7 +136,7 @@ def select(run: Run) -> None:
                 raise Failure(f"the mailbox has {count} messages")
             ok(c.store("1:*", "+FLAGS.SILENT", r"(\Seen)"))
     with run.group([USER], Backend if "select-backend" in run.a.only else None):
-        run.prepare("fill", 90, fill)
+        run.prepare("fill", 150, fill)
         time_command(run, run.add(f"SELECT of {run.a.large:,} messages, ms"), "SELECT INBOX")
         run.split_off(Backend.name, "the same at Roost's backend, without a frontend, ms")
 
@@ -175,6 +175,8 @@ def disk(run: Run) -> None:
 def failover(run: Run) -> None:
     failures: dict[str, str] = {}
     figures = run.other_benchmark("failover", 180, failures, "--rounds", run.a.rounds)
+    if figures and any(figures["noticed"].values()):
+        failures["Roost"] = f"clients have noticed the failovers: {figures['noticed']}"
     for key, how in ("kill -9", "killed"), ("frozen", "frozen"):
         values = {"Roost": figures["pauses"][key]["the other member serves"]["p50"]} if figures else {}
         run.rows.append(Row(f"until the replica serves after the master is {how}, s", values=values, failures=failures))

@@ -89,16 +89,26 @@ static bool await_older_readers(struct kv *kv, struct fault *why)
 
 /* ---- the write buffers ---- */
 
+/* LMDB never frees a buffer, so a small file must not get MIN_WIPED. No commit has used more than the file's pages. */
+static uint32_t min_wiped_buffers(struct kv *kv)
+{
+	MDB_envinfo info = { 0 };
+
+	(void)mdb_env_info(kv->env, &info);
+	return info.me_last_pgno < MIN_WIPED ? (uint32_t)info.me_last_pgno + 1 : MIN_WIPED;
+}
+
 /* Store values that fill a page each, in a transaction that is aborted: COUNT of them, or if COUNT is 0, until LMDB has
  * run out of used buffers and hands out new ones, which are zero. Returns the number of values. */
 static uint32_t overwrite_buffers(struct kv *kv, uint32_t count)
 {
+	const uint32_t min_count = min_wiped_buffers(kv);
 	uint32_t done = 0, new_buffers = 0;
 	MDB_txn *txn;
 
 	if (mdb_txn_begin(kv->env, NULL, 0, &txn) != 0)
 		return 0;
-	while (count != 0 ? done < count : done < MAX_WIPED && (done < MIN_WIPED || new_buffers < 2)) {
+	while (count != 0 ? done < count : done < MAX_WIPED && (done < min_count || new_buffers < 2)) {
 		uint8_t key[] = { 0xff, (uint8_t)(done >> 16), (uint8_t)(done >> 8), (uint8_t)done };
 		MDB_val k = { sizeof(key), key }, v = { kv->page_size - PAGE_HEAD, NULL };
 

@@ -1,4 +1,5 @@
 /* test_kv_erase.c - deleted records leave the file, and the others stay, beside a writer and readers. */
+#include <malloc.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -110,6 +111,20 @@ static void deleted_records_do_not_return(void **state)
 	assert_only_public_is_left();
 }
 
+static void a_small_file_gets_few_buffers(void **state)
+{
+	size_t before;
+
+	(void)state;
+	assert_non_null(kv = kv_open(dir, 1u << 30, tables, 1, false, false, NULL));
+	assert_true(change(0, 100, PUBLIC) && change(1, 100, SECRET) && change(1, 100, NULL));
+	before = mallinfo2().uordblks;
+	assert_true(kv_erase(kv, false, &never, NULL));
+	assert_true(mallinfo2().uordblks < before + 200 * (size_t)sysconf(_SC_PAGESIZE));
+	assert_true(change(0, 200, PUBLIC) && change(1, 200, PUBLIC));
+	assert_false(file_has_secret());
+}
+
 static void reader_keeps_its_pages(void **state)
 {
 	struct kv_txn *old = kv_read(kv, NULL);
@@ -189,6 +204,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(deleted_records_do_not_return, open_filled, close_and_remove),
+		cmocka_unit_test_teardown(a_small_file_gets_few_buffers, close_and_remove),
 		cmocka_unit_test_setup_teardown(reader_keeps_its_pages, open_filled, close_and_remove),
 		cmocka_unit_test_setup_teardown(writer_continues_meanwhile, open_filled, close_and_remove),
 		cmocka_unit_test_setup_teardown(trimming_releases_many_free_pages, open_filled, close_and_remove),

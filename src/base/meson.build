@@ -16,6 +16,7 @@ layer_sources += files(
   'ending.c',
   'fault.c',
   'file.c',
+  'heap_anchor.c',
   'imap_flags.c',
   'library.c',
   'liveness.c',

@@ -14,6 +14,7 @@
 #include <time.h>
 
 #include "alloc.h"
+#include "heap_anchor.h"
 
 #define MIN_STACK_SIZE ((size_t)8 << 20)
 
@@ -38,10 +39,15 @@ struct thread_launch {
 static void *launch_thread(void *arg)
 {
 	const struct thread_launch launch = *(struct thread_launch *)arg;
+	struct heap_anchor anchor;
+	void *result;
 
 	free(arg);
 	(void)pthread_setname_np(pthread_self(), launch.name);
-	return launch.run(launch.arg);
+	heap_anchor_init(&anchor);
+	result = launch.run(launch.arg);
+	heap_anchor_fini(&anchor);
+	return result;
 }
 
 /* A blocked fault signal would end the process before its handler can report the damaged file or the command that was

@@ -5,6 +5,7 @@
 #include "charset_iconv.h"
 #include "clock.h"
 #include "cpu_time.h"
+#include "heap_anchor.h"
 #include "loop_memory.h"
 #include "role_private.h"
 
@@ -30,6 +31,8 @@ static void adapt_heap_thresholds(bool is_calm)
 	(void)mallopt(M_MMAP_THRESHOLD, are_low ? 128 << 10 : 4 << 20);
 	(void)mallopt(M_TRIM_THRESHOLD, are_low ? 64 << 10 : 8 << 20);
 	(void)mallopt(M_TOP_PAD, are_low ? 0 : 128 << 10);
+	if (are_low)
+		heap_anchor_shorten_heaps();
 }
 
 /* The C library keeps the memory of a peak. Returning it takes longer in a large heap, so it is then done rarely. */

@@ -3,6 +3,7 @@ unit_tests = {
   'base_bytes': ['base'],
   'clock_history': ['base'],
   'config': ['base'],
+  'heap_anchor': ['base'],
   'log': ['base'],
   'mailbox_type': ['imap'],
   'metric': ['base'],

@@ -156,6 +156,8 @@ static SSL_CTX *make(bool is_server, const struct tls_files *t, struct fault *wh
 			return refuse(ctx, why, t->key, "does not belong to the certificate");
 		if (t->ca_file != NULL && !ask_clients(ctx, t->ca_file))
 			return refuse(ctx, why, t->ca_file, "cannot use as authorities of clients");
+		/* The default of two costs both sides time at every login. One ticket serves several connections. */
+		(void)SSL_CTX_set_num_tickets(ctx, 1);
 		SSL_CTX_set_client_hello_cb(ctx, tls_public_on_hello, NULL);
 		return ctx;
 	}

@@ -12,6 +12,7 @@ unit_wraps = {
   'permit': ['clock_mono_ms', 'clock_wall_s', 'clock_wall_us', 'registry_read', 'registry_end', 'registry_position'],
   'repository': ['clock_wall_s', 'object_store_send'],
   'salvage': ['rename', 'unlink', 'fsync', 'fdatasync'],
+  'tls_resume': ['clock_wall_s'],
 }
 # These take seconds. They start first.
 unit_slow = ['backup', 'checkpoint', 'compact', 'journal', 'pack', 'pack_crash']

@@ -24,6 +24,7 @@ layer_sources += files(
   'tls.c',
   'tls_certificates.c',
   'tls_public.c',
+  'tls_resume.c',
   'unlisted_daemons.c',
 )
 layer_deps = [dep_uv, dep_ssl, dep_zlib, dep_resolv]

@@ -162,6 +162,7 @@ static SSL_CTX *make(bool is_server, const struct tls_files *t, struct fault *wh
 		return ctx;
 	}
 	SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER, NULL);
+	tls_resume_enable(ctx);
 	if (t->ca_file == NULL ? SSL_CTX_set_default_verify_paths(ctx) != 1
 	                       : SSL_CTX_load_verify_locations(ctx, t->ca_file, NULL) != 1)
 		return refuse(ctx, why, t->ca_file == NULL ? "TLS" : t->ca_file, "cannot use as authorities");

@@ -12,6 +12,11 @@
 SSL *tls_session_new(struct tls_context *t, const char *host, struct fault *why);
 /* Have a server's session negotiate HTTP/2 or HTTP/1.1 (ALPN). Other sessions ignore what the client offers. */
 void tls_session_offer_http2(SSL *ssl);
+/* Have a client's context keep its servers' tickets. */
+void tls_resume_enable(SSL_CTX *ctx);
+/* Let the new session SSL of such a context offer the ticket of HOST at ADDRESS, if a recent one is kept. Any thread.
+ */
+void tls_resume(SSL *ssl, const char *host, const char *address);
 /* The oldest of OpenSSL's queued errors as text; the queue is then empty. */
 const char *tls_error(char *text, size_t size);
 

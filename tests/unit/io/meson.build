@@ -16,4 +16,5 @@ unit_tests = {
   'net': ['net'],
   'objects': ['objects'],
   'proxy_header': ['net'],
+  'tls_resume': ['net'],
 }

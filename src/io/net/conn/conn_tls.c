@@ -208,6 +208,8 @@ static void start(struct conn *c, struct tls_context *tls, const char *host)
 		conn_finish(c, &why);
 		return;
 	}
+	if (host != NULL)
+		tls_resume(c->ssl, host, c->peer);
 	if (!conn_bio_attach(c, c->ssl)) {
 		fail(c, "TLS session");
 		conn_finish(c, NULL);

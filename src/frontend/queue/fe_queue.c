@@ -151,6 +151,15 @@ static int64_t known_queue_length(void)
 	       json_integer_value(json_object_get(figures, "held"));
 }
 
+/* On the thread that writes the streams. */
+static bool are_streams_working(void)
+{
+	const struct queue_stream *journal = &queue_watch.journal;
+
+	return queue_watch.status.fd >= 0 &&
+	       (trace_directory() == NULL || (journal->fd >= 0 && journal->failed_ms == 0));
+}
+
 static void *follow_queue_service(void *arg)
 {
 	struct queue_stream *const streams[] = { &queue_watch.status, &queue_watch.journal };
@@ -164,7 +173,7 @@ static void *follow_queue_service(void *arg)
 		graphs_set_queue_length(known_queue_length());
 		for (size_t i = 0; i < 2; i++)
 			fds[i] = (struct pollfd){ .fd = streams[i]->fd, .events = POLLIN };
-		(void)poll(fds, 3, STREAM_RETRY_MS);
+		(void)poll(fds, 3, are_streams_working() ? CURSOR_SAVE_MS : STREAM_RETRY_MS);
 		for (size_t i = 0; i < 2; i++) {
 			if (fds[i].revents != 0)
 				read_queue_stream(streams[i]);

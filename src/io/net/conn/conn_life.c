@@ -5,7 +5,8 @@
  * While output waits for its acknowledgement there are no such probes, and the system repeats the output for a quarter
  * of an hour. TCP_USER_TIMEOUT would shorten that, but it also ends the connection to a peer that answers and just does
  * not read for so long (tcp(7)), as a frontend whose client is slow. So the loop looks at these connections itself: a
- * living machine acknowledges at least the repeated output and the probes of its closed window, a dead one nothing. */
+ * living machine acknowledges at least the repeated output and the probes of its closed window, a dead one nothing.
+ * Connections on loopback need none of this. */
 #include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -44,7 +45,7 @@ void conn_life_begin(struct conn *c)
 	int pause = total / 2 / PROBES > 0 ? total / 2 / PROBES : 1;
 	int idle = total - PROBES * pause > 0 ? total - PROBES * pause : 1;
 
-	if (uv_fileno((uv_handle_t *)&c->tcp, &fd) != 0)
+	if (c->is_loopback || uv_fileno((uv_handle_t *)&c->tcp, &fd) != 0)
 		return;
 	if (idle + PROBES * pause > total)
 		probes = total - idle > 0 ? total - idle : 1;
@@ -105,7 +106,7 @@ static void look(struct list *m)
 
 void conn_life_wrote(struct conn *c)
 {
-	if (list_is_empty(&c->unacked) && !c->has_pulse && c->state != CONN_CLOSED)
+	if (list_is_empty(&c->unacked) && !c->has_pulse && !c->is_loopback && c->state != CONN_CLOSED)
 		loop_look_at(c->loop, &c->unacked, look);
 }
 

@@ -12,7 +12,7 @@ from day_clients import OVERVIEW, ok
 from headline_report import Row
 from headline_run import Failure, Figures, Run
 from headline_variants import Backend, Pair
-from site_servers import DOMAIN, Server
+from site_servers import DOMAIN, LoopbackRoost, Server
 
 USER = cold_mail.user_name(0)
 IMAP_CONNECTIONS, LMTP_CONNECTIONS = 16, 20  # the second is Postfix's default for one destination
@@ -65,18 +65,21 @@ def rates(run: Run) -> None:
     def log_in(server: Server, seconds: float) -> Figures:
         options = "--connections", IMAP_CONNECTIONS // LOGIN_PROCESSES, "--seconds", seconds
         return run.load(server, "login", logins_of(server, users), *options, processes=LOGIN_PROCESSES)
-    with run.group(users, Pair if "deliveries-pair" in run.a.only else None, spare=IMAP_CONNECTIONS):
+    variants = [variant for name, variant in (("deliveries-pair", Pair), ("logins-loopback", LoopbackRoost)) if name in run.a.only]
+    with run.group(users, *variants, spare=IMAP_CONNECTIONS):
         run.prepare("first mail", 60, lambda server: cold_mail.deliver(server.lmtp, cold_mail.plan(run.corpus, "real", len(users), MESSAGES_AT_LOGIN), 4))
         run.prepare("first logins", 60, lambda server: count_messages(server, users))
-        pairs = [server for server in run.servers if isinstance(server, Pair)]
-        with run.without(pairs):
-            if "logins" in run.a.only:
+        if {"logins", "logins-loopback"} & set(run.a.only):
+            with run.without(Pair):
                 run.take_turns(run.add("logins a second, with TLS and SELECT", True), log_in)
-            if "append" in run.a.only:
+                run.split_off(LoopbackRoost.name, "the same without TLS between Roost's daemons")
+        if "append" in run.a.only:
+            with run.without(Pair, LoopbackRoost):
                 time_writes(run, run.add("APPENDs a second", True), "append", users[:IMAP_CONNECTIONS], IMAP_CONNECTIONS)
-        if pairs or "deliveries" in run.a.only:
-            time_writes(run, run.add("deliveries a second", True), "lmtp", users, LMTP_CONNECTIONS)
-            run.split_off(Pair.name, "the same to a synchronous pair of Roost")
+        if {"deliveries", "deliveries-pair"} & set(run.a.only):
+            with run.without(LoopbackRoost):
+                time_writes(run, run.add("deliveries a second", True), "lmtp", users, LMTP_CONNECTIONS)
+                run.split_off(Pair.name, "the same to a synchronous pair of Roost")
 
 
 def time_command(run: Run, row: Row, command: str) -> None:
@@ -135,7 +138,7 @@ def select(run: Run) -> None:
             if count != run.a.large:
                 raise Failure(f"the mailbox has {count} messages")
             ok(c.store("1:*", "+FLAGS.SILENT", r"(\Seen)"))
-    with run.group([USER], Backend if "select-backend" in run.a.only else None):
+    with run.group([USER], *([Backend] if "select-backend" in run.a.only else [])):
         run.prepare("fill", 150, fill)
         time_command(run, run.add(f"SELECT of {run.a.large:,} messages, ms"), "SELECT INBOX")
         run.split_off(Backend.name, "the same at Roost's backend, without a frontend, ms")
@@ -183,5 +186,5 @@ def failover(run: Run) -> None:
 
 
 GROUPS: dict[Callable[[Run], None], list[str]] = {  # with the names for --only
-    rates: ["logins", "deliveries", "deliveries-pair", "append"], reads: list(READS), select: ["select", "select-backend"],
+    rates: ["logins", "logins-loopback", "deliveries", "deliveries-pair", "append"], reads: list(READS), select: ["select", "select-backend"],
     day: ["day"], disk: ["disk"], failover: ["failover"]}

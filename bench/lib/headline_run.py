@@ -13,7 +13,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from typing import Any, Callable, Iterator, Optional
+from typing import Any, Callable, Iterator
 
 from headline_report import Row
 from site_servers import Cyrus, Dovecot, Roost, Server
@@ -59,8 +59,8 @@ class Run:
             self.report(f"{name} failed: {failures[name]}")
 
     @contextlib.contextmanager
-    def group(self, users: list[str], variant: Optional[Callable[..., Server]] = None, searches: bool = False, **dovecot: Any) -> Iterator[None]:
-        """New servers with these USERS. VARIANT is a further layout of Roost. With SEARCHES, the peers have a full-text index, which
+    def group(self, users: list[str], *variants: Callable[..., Server], searches: bool = False, **dovecot: Any) -> Iterator[None]:
+        """New servers with these USERS. VARIANTS are further layouts of Roost. With SEARCHES, the peers have a full-text index, which
         other groups spare them. DOVECOT are the options that suit the group best."""
         with tempfile.TemporaryDirectory(dir=self.top) as path, contextlib.ExitStack() as stack:
             os.chmod(path, 0o755)
@@ -68,9 +68,9 @@ class Run:
                 "Roost": lambda d: Roost(d, users, self.a.roost), "Dovecot": lambda d: Dovecot(d, users, searches=searches, **dovecot),
                 "Cyrus": lambda d: Cyrus(d, users, searches)}
             names = list(self.a.servers)
-            if variant and "Roost" in names:
-                makers["variant"] = functools.partial(variant, users=users, executable=self.a.roost)
-                names.append("variant")
+            for n, variant in enumerate(variants if "Roost" in names else ()):
+                makers[f"variant{n}"] = functools.partial(variant, users=users, executable=self.a.roost)
+                names.append(f"variant{n}")
             for name in names:
                 os.mkdir(f"{path}/{name}")
             self.servers, self.failures = [makers[name](pathlib.Path(path, name)) for name in names], {}
@@ -80,8 +80,8 @@ class Run:
             yield
 
     @contextlib.contextmanager
-    def without(self, idle: list[Any]) -> Iterator[None]:
-        everyone, self.servers = self.servers, [server for server in self.servers if server not in idle]
+    def without(self, *idle: type[Server]) -> Iterator[None]:
+        everyone, self.servers = self.servers, [server for server in self.servers if not isinstance(server, idle)]
         yield
         self.servers = everyone
 

@@ -1,5 +1,6 @@
 """Two further layouts of Roost, each of which has one row in bench/headline."""
 import pathlib
+import re
 import tempfile
 
 from cold_disk import run
@@ -23,7 +24,9 @@ class Pair(Roost):
             host.program = executable
             host.install(program=[executable])
             for path in host.etc.glob("*.conf"):
-                path.write_text(path.read_text().replace("_listen: *:", f"_listen: {'127.0.0.1' if host is first else host.name}:"))
+                path.write_text(path.read_text().replace("_listen: *:", f"_listen: {host.name}:"))
+        frontend = first.etc / "frontend.conf"  # the clients connect to loopback
+        frontend.write_text(re.sub(r"(?m)^(imaps|lmtp)_listen: [\d.]+", r"\1_listen: 127.0.0.1", frontend.read_text()))
         return first
 
     def resume(self) -> None:

@@ -25,7 +25,7 @@ from roost import free_port, http, wait_for
 DOMAIN = "example.org"
 TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
-TLS.set_ecdh_curve("prime256v1")  # the host's default may be P-384, which costs more than the rest of a session
+TLS.set_ecdh_curve("prime256v1")  # this module cannot choose X25519, and the host's default may be the slow P-384
 
 
 def make_certificate(directory: pathlib.Path) -> tuple[str, str]:
@@ -122,10 +122,12 @@ class Server(abc.ABC):
 
 
 class Roost(Server):
-    """The daemons of a site on one host. Only the ports and paths in their files differ from those of an installation."""
-    name = "Roost"
+    """The daemons of a site on one host. Only the ports and paths in their files differ from those of an installation.
+    The host's name is not that of loopback, so the daemons use TLS with each other. This needs own_network()."""
+    name, address = "Roost", "192.0.2.9"
     DAEMONS = "mupdate", "backend-backenda1", "login", "frontend"
-    environment = {**installed.environment(), **os.environ}
+    # The daemons are each other's TLS clients. They get OpenSSL's own defaults, as on Debian, because a host that prefers P-384 triples a login's cost.
+    environment = {**installed.environment(), "OPENSSL_CONF": os.devnull, **os.environ}
 
     def __init__(self, directory: pathlib.Path, users: list[str], executable: str) -> None:
         super().__init__(directory, users)
@@ -134,13 +136,16 @@ class Roost(Server):
         self.imaps, self.lmtp = (int(self.setting("frontend", key).split(":")[1]) for key in ("imaps_listen", "lmtp_listen"))
 
     def install(self, executable: str) -> Host:
-        return new_site(self.directory / "setup", program=executable)
+        if self.address != "127.0.0.1":
+            assert not run("ip", "route", "show"), "this needs own_network()"
+            run("ip", "address", "replace", self.address, "dev", "lo")
+        return new_site(self.directory / "setup", program=executable, address=self.address)
 
     def setting(self, daemon: str, key: str) -> str:
         return str(re.findall(rf"(?m)^{key}: (.*)", (self.host.etc / f"{daemon}.conf").read_text())[0])
 
     def status(self, daemon: str) -> Any:
-        return json.loads(http(self.setting(daemon, "admin_listen"), "/status.json")[1] or "{}")
+        return json.loads(http(self.setting(daemon, "admin_listen").replace("*", "127.0.0.1"), "/status.json")[1] or "{}")
 
     def roost(self, *words: object, **more: Any) -> None:
         self.host.roost(*words, program=[self.host.program], timeout=1800, **more)
@@ -194,6 +199,11 @@ class Roost(Server):
         self.roost("compact", "-C", self.host.etc / "backend-backenda1.conf")
 
 
+class LoopbackRoost(Roost):
+    """The same on a host whose name resolves to loopback, where the daemons use no TLS with each other. It does not need root."""
+    name, address = "Roost on loopback", "127.0.0.1"
+
+
 class Peer(Server):
     peer: Any
 
@@ -233,7 +243,7 @@ class Cyrus(Peer):
         self.peer = cyrus.Cyrus(str(directory / "cyrus"), users, free_port(), self.lmtp, hashes=True, searches=searches)
         self.peer.more_services = f' imaps cmd="imapd -C {self.peer.dir}/imapd.conf -s -U {cyrus.REUSES}" listen="127.0.0.1:{self.imaps}" prefork=16\n'
         # No client resumes a session, so a database of them would only cost time.
-        self.peer.more_settings = f"tls_server_cert: {certificate}\ntls_server_key: {key}\ntls_session_timeout: 0\n"
+        self.peer.more_settings = f"tls_server_cert: {certificate}\ntls_server_key: {key}\ntls_session_timeout: 0\ntls_eccurve: X25519:prime256v1\n"
 
     def daemons(self) -> dict[str, int]:
         return {"cyrus": self.peer.process.pid, "saslauthd": self.peer.saslauthd.pid}

@@ -55,7 +55,7 @@ static void start_tls(struct client *c)
 		die("TLS");
 	SSL_set_read_ahead(c->ssl, 1);
 	SSL_set_mode(c->ssl, SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-	if (SSL_set1_groups_list(c->ssl, "P-256") != 1) /* the host's default may be a slow one */
+	if (SSL_set1_groups_list(c->ssl, "X25519") != 1) /* as most clients choose, whatever the host's default is */
 		die("TLS");
 	SSL_set_connect_state(c->ssl);
 	(void)SSL_do_handshake(c->ssl); /* reading goes on with it */

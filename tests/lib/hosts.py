@@ -95,14 +95,16 @@ class Host(Administered):
         wait_for(succeeds, failures)
 
 
-def new_site(directory, *options, program=ROOST):
-    """The installed host of a site. Its sockets are in its own folder, and its ports are free ones on loopback, so it does not need root."""
-    roost("setup", "--dir", directory, "--files-only", "--domain", "example.org", "--host", "127.0.0.1", *options, program=[program])
-    host = Host(directory, "127.0.0.1")
+def new_site(directory, *options, program=ROOST, address="127.0.0.1"):
+    """The installed host of a site. Its sockets are in its own folder, and its ports are free ones on loopback, so it does not need root.
+    Another ADDRESS must be one of own_network(). The daemons then use TLS with each other."""
+    roost("setup", "--dir", directory, "--files-only", "--domain", "example.org", "--host", address, *options, program=[program])
+    host = Host(directory, address)
     host.program = program
     host.install(program=[program])
     ports = collections.defaultdict(free_port)
     for path in host.etc.glob("*.conf"):
-        text = path.read_text().replace("mupdate_server: 127.0.0.1\n", "mupdate_server: 127.0.0.1:3905\n").replace(": /run/", f": {host.root}/")
-        path.write_text(re.sub(r"(?:\*|127\.0\.0\.1):(\d+)", lambda address: f"127.0.0.1:{ports[address[1]]}", text))
+        text = path.read_text().replace(f"mupdate_server: {address}\n", f"mupdate_server: {address}:3905\n").replace(": /run/", f": {host.root}/")
+        text = text.replace("*:", "127.0.0.1:") if address == "127.0.0.1" else text
+        path.write_text(re.sub(rf"(\*|127\.0\.0\.1|{re.escape(address)}):(\d+)", lambda found: f"{found[1]}:{ports[found[2]]}", text))
     return host

@@ -312,6 +312,8 @@ void *fe_link_dial(const struct fe_link_protocol *protocol, struct fe_shard *sha
 	l->timeout_ms = protocol->login_ms;
 	list_push(&shard->links, &l->in_shard);
 	l->conn = conn_dial(shard->loop, address, NULL, LINK_DIAL_MS, &events, l);
+	if (locations_is_roost_server(shard->fe->locations, bytes_of(server)))
+		conn_allow_tls_resumption(l->conn);
 	if (user[0] != '\0')
 		conn_join_budget(l->conn, &shard->fe->inflight, user);
 	return l;

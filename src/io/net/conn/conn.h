@@ -87,6 +87,9 @@ struct conn *conn_dial(struct loop *l, const char *address, struct tls_context *
  * the certificate against the host's name. */
 void conn_start_tls_server(struct conn *c, struct tls_context *tls);
 void conn_start_tls_client(struct conn *c, struct tls_context *tls);
+/* Let a later conn_start_tls_client() resume an earlier session. The peer must be Roost, because some other servers
+ * issue tickets and then abort a handshake that offers one. */
+void conn_allow_tls_resumption(struct conn *c);
 /* conn_start_tls_server() for a port that not only mail clients and browsers connect to. */
 void conn_start_tls_server_for(struct conn *c, struct tls_context *tls, enum tls_audience audience);
 

@@ -122,7 +122,7 @@ struct conn {
 	SSL *ssl;
 	struct bytes encrypted; /* input that SSL has yet to read; only during conn_tls_input() */
 	bool is_handshaking;
-	bool is_loopback, is_daemon, has_pulse;
+	bool is_loopback, is_daemon, has_pulse, may_resume_tls;
 	bool has_peer_address; /* false if it was reset before it was adopted */
 	bool is_proxied;
 	bool has_outer_tls, trusts_outer_tls; /* between the client and a balancer */

@@ -208,7 +208,7 @@ static void start(struct conn *c, struct tls_context *tls, const char *host)
 		conn_finish(c, &why);
 		return;
 	}
-	if (host != NULL)
+	if (c->may_resume_tls)
 		tls_resume(c->ssl, host, c->peer);
 	if (!conn_bio_attach(c, c->ssl)) {
 		fail(c, "TLS session");
@@ -232,6 +232,11 @@ void conn_start_tls_server_for(struct conn *c, struct tls_context *tls, enum tls
 void conn_start_tls_server(struct conn *c, struct tls_context *tls)
 {
 	conn_start_tls_server_for(c, tls, TLS_FOR_CLIENTS);
+}
+
+void conn_allow_tls_resumption(struct conn *c)
+{
+	c->may_resume_tls = true;
 }
 
 void conn_start_tls_client(struct conn *c, struct tls_context *tls)

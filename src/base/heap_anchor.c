@@ -1,4 +1,4 @@
-/* heap_anchor.c - see heap_anchor.h. */
+/* heap_anchor.c - keeps the list of all anchors, and grows and shrinks each one to shorten its heap. */
 #include "heap_anchor.h"
 
 #include <pthread.h>

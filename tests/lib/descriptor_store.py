@@ -3,20 +3,19 @@ import contextlib
 import os
 import socket
 import subprocess
-from unittest import mock
 
 import scratch
 from roost import wait_for
 
 
 class DescriptorStore:
-    """Supervises one daemon. .fd is the stored descriptor, or None. Like the units, it has room for one."""
+    """Supervises one daemon. .fd is the stored descriptor, or None. Like the units, it has room for one.
+    .successor is the process that the daemon has named as its successor."""
 
-    def __init__(self, daemon):
-        self.daemon, self.fd, self.name = daemon, None, None
+    def __init__(self, daemon, name="supervisor"):
+        self.daemon, self.fd, self.name, self.successor = daemon, None, None, None
         self.socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)
-        self.socket.bind(f"{daemon.directory}/{daemon.name}.notify")
-        self.environment = {"NOTIFY_SOCKET": self.socket.getsockname()}
+        self.socket.bind(f"{daemon.directory}/{name}.notify")
 
     def start(self):
         """Start the daemon, and pass it the stored descriptor as number 3."""
@@ -26,22 +25,15 @@ class DescriptorStore:
             d.said = log.tell()
             d.process = scratch.popen(["sh", "-c", 'LISTEN_PID=$$ exec "$@" 3<&0 </dev/null', "sh", d.executable, d.role, "-C", d.own_config()],
                                       stdin=subprocess.DEVNULL if self.fd is None else self.fd, stdout=subprocess.DEVNULL, stderr=log, cwd=d.directory,
-                                      env={**os.environ, **self.environment, "LISTEN_FDS": str(int(self.fd is not None))})
+                                      env={**os.environ, "NOTIFY_SOCKET": self.socket.getsockname(), "LISTEN_FDS": str(int(self.fd is not None))})
         wait_for(d.has_started, f"{d.name} has started")
-
-    def start_successor(self):
-        """A new process takes over from the supervised frontend."""
-        old, self.daemon = self.daemon, self.daemon.successor()
-        with mock.patch.dict(os.environ, self.environment):
-            self.daemon.start()
-        assert old.process.wait(30) == 0
-        old.process = None
 
     def receive(self):
         with contextlib.suppress(BlockingIOError):
             while True:
                 text, fds, _, _ = socket.recv_fds(self.socket, 200, 1)
                 notice = dict(line.split("=", 1) for line in text.decode().split("\n"))
+                self.successor = int(notice["MAINPID"]) if "MAINPID" in notice else self.successor
                 if "FDSTOREREMOVE" in notice and self.fd is not None and notice["FDNAME"] == self.name:
                     os.close(self.fd)
                     self.fd = None

@@ -32,7 +32,9 @@ struct successor {
 
 static void hand_over(struct role *r)
 {
-	const int cache = login_service_export_cache(r->login_service);
+	/* Other daemons may have the same account, so only a process that this one has started gets the cache. */
+	const bool is_child = r->successor->child != 0 && r->successor->pid == r->successor->child;
+	const int cache = is_child ? login_service_export_cache(r->login_service) : -1;
 	int fds[INHERITED_MAX + NET_LISTEN_MAX + 1];
 	size_t count = 0;
 	char *text = must_printf("sockets 1 %s", instance_id());

@@ -1,6 +1,7 @@
 """The cache of verified passwords outlasts a restart in the supervisor's memory, and never makes a wrong password right."""
 import contextlib
 import os
+import signal
 
 import pytest
 
@@ -73,7 +74,20 @@ def test_a_successor_has_the_same_cache(site):
     assert log_in(site) == "ok"
     cache = site.store.stop()
     start(site)
-    site.store.start_successor()
+    site.front.process.send_signal(signal.SIGUSR2)
+    assert site.front.process.wait(30) == 0
     assert site.store.stored() == b"", "the old process has stored nothing"
+    try:
+        assert log_in(site) == "ok"
+    finally:
+        os.kill(site.store.successor, signal.SIGTERM)
+    assert wait_for(site.store.stored, "the successor has stopped") == cache
+
+
+@pytest.mark.older_layout
+def test_another_process_that_takes_over_gets_no_cache(site):
     assert log_in(site) == "ok"
-    assert site.store.stop() == cache
+    other = DescriptorStore(site.front.successor(), "other")
+    other.start()
+    assert site.front.process.wait(30) == 0
+    assert other.stop() == b""

@@ -53,7 +53,7 @@ def test_a_script_that_was_evicted_is_compiled_again(m):
 
     before, order = metric("compilations_total"), [0, 0, 1, 2, 0]
     for i in order:
-        deliver(m, "bob", f'setflag "k{i}"; if header "a" "{"x" * (CACHE // 2)}" {{ }}')
+        deliver(m, "bob", f'setflag "k{i}"; if header "a" "{"x" * (CACHE // 6)}" {{ }}')
     assert keywords(m, "bob") == [{f"k{i}", "after"} for i in order]
     wait_for(lambda: metric("compilations_total") == before + 4 and 0 < metric("cache_bytes") <= CACHE, "only the repeated one is found")
 

@@ -123,7 +123,9 @@ def reads(run: Run) -> None:
                 with run.attempt(server.name, 30, row.failures), server.connect(USER) as c:
                     answers[server.name] = checked_answer(c, command, mail)
             for name, answer in answers.items():
-                if len(answers) > 1 and not any(agree(answer, answers[other]) for other in answers if other != name):
+                if command.startswith(("SEARCH", "SORT")) and run.a.mail and not answer:
+                    row.failures[name] = "it has found nothing; choose words that the mail has"
+                elif len(answers) > 1 and not any(agree(answer, answers[other]) for other in answers if other != name):
                     row.failures[name] = f"no other server has its answer of {len(answer)} messages"
             time_command(run, row, command)
 

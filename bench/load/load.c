@@ -154,6 +154,13 @@ void client_again(struct client *c)
 	c->again_ns = now_ns() + (r->mode == &mode_login ? 0 : AGAIN_NS);
 }
 
+/* The server has refused or closed the connection. LMTP counts only a message that was under way. */
+static void client_lost(struct client *c)
+{
+	c->run->lost += c->run->mode != &mode_lmtp;
+	client_again(c);
+}
+
 bool run_wants_more(struct run *r)
 {
 	return !r->is_over && (r->count == 0 ? now_ns() < r->end_ns : r->started < r->count);
@@ -209,7 +216,7 @@ static void open_client(struct client *c)
 		die("socket");
 	(void)setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
 	if (connect(c->fd, (const struct sockaddr *)&c->run->to, sizeof(c->run->to)) != 0 && errno != EINPROGRESS) {
-		client_again(c);
+		client_lost(c);
 		return;
 	}
 	watch(c, EPOLL_CTL_ADD, EPOLLIN);
@@ -230,7 +237,7 @@ static bool read_lines(struct client *c)
 	if (n < 0 && errno == EAGAIN)
 		return false;
 	if (n <= 0) {
-		client_again(c);
+		client_lost(c);
 		return false;
 	}
 	c->in_size += (size_t)n;

@@ -460,7 +460,7 @@ const struct cli_command roost_domain = {
 	.name = "domain",
 	.summary = "Manage mail domains",
 	.description = "A domain has administrators, a quota, and defaults for its new users. "
-	               "Domains that have users are added automatically.",
+	               "Without `strict_accounts`, domains that have users are added automatically.",
 	.example = "roost domain create example.com --quota 50G",
 	.manual = "domains.md",
 };

@@ -47,10 +47,13 @@ class Pushes(PushService):
             self.served.remove(request)
 
     def disconnect(self):
-        for request in list(self.served):
-            with contextlib.suppress(OSError):
-                request.shutdown(socket.SHUT_RDWR)
-        wait_for(lambda: not self.served, "the connections end")
+        """A backend may connect again meanwhile, for a push that was still waiting."""
+        def end_connections():
+            for request in list(self.served):
+                with contextlib.suppress(OSError):
+                    request.shutdown(socket.SHUT_RDWR)
+            return not self.served
+        wait_for(end_connections, "the connections end")
 
 
 class Site(PolicyCluster):

@@ -120,6 +120,16 @@ class Server(abc.ABC):
                     found[task.name] = f"{name} {facts['Name'].strip()}", nanoseconds, int(facts["voluntary_ctxt_switches"])
         return found
 
+    def threads_since(self, before: dict[str, tuple[str, int, int]]) -> tuple[collections.Counter[str], collections.Counter[str]]:
+        """The nanoseconds and the wake-ups since threads() returned BEFORE, by the threads' names."""
+        times: collections.Counter[str] = collections.Counter()
+        wakeups: collections.Counter[str] = collections.Counter()
+        for thread, (name, ns, count) in self.threads().items():
+            _, earlier_ns, earlier_count = before.get(thread, (name, 0, 0))
+            times[name] += ns - earlier_ns
+            wakeups[name] += count - earlier_count
+        return times, wakeups
+
 
 class Roost(Server):
     """The daemons of a site on one host. Only the ports and paths in their files differ from those of an installation.

@@ -1,5 +1,5 @@
 project('roost', 'c',
-  version: '0.5.0',
+  version: '0.6.0',
   license: 'BSD-2-Clause',
   meson_version: '>=1.0.0',
   default_options: ['c_std=gnu17', 'warning_level=2', 'werror=true', 'buildtype=debugoptimized', 'b_ndebug=false', 'b_pie=true'])

@@ -21,6 +21,7 @@ import scratch  # noqa: E402
 from dav import ann, bob, dav_cluster, new_dav_user  # noqa: E402, F401
 from fixtures import backend, c, fronted, m, murder, port, session, team  # noqa: E402, F401
 from jmap import jmap_cluster, new_user, user  # noqa: E402, F401
+from known_faults import KnownFaults  # noqa: E402
 from roost import IS_RELEASED, LAYOUT, SEED  # noqa: E402
 
 MARKS_WITH_CASES = ("smoke", "slow", "real_time", "sanitized", "threads", "older_layout")
@@ -68,8 +69,10 @@ class ScratchHooks:
 
     @pytest.hookimpl(hookwrapper=True)
     def pytest_runtest_makereport(self, item):
-        outcome = yield
-        if outcome.get_result().failed:
+        report = (yield).get_result()
+        if hasattr(report, "wasxfail"):  # a known fault leaves threads as a failure does, but its directories are not kept
+            scratch.end_threads(self.threads)
+        if report.failed:
             scratch.failed.add(item.nodeid)
             scratch.failed.update(d for defs in item._fixtureinfo.name2fixturedefs.values() for d in defs)
 
@@ -108,6 +111,7 @@ def pytest_configure(config):
     if not config.pluginmanager.has_plugin("scratch-hooks"):
         config.pluginmanager.register(ScratchHooks(), "scratch-hooks")
         config.pluginmanager.register(LayoutHooks())
+        config.pluginmanager.register(KnownFaults())
 
 
 def pytest_addoption(parser):

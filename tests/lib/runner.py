@@ -30,6 +30,23 @@ class StepFailed(Exception):
 
 
 @dataclasses.dataclass
+class Outcome:
+    passed: int = 0
+    failed: int = 0
+    skips: list = dataclasses.field(default_factory=list)  # the reason of each skipped test
+    known_faults: list = dataclasses.field(default_factory=list)  # "TEST: HARM"
+
+    def add(self, other):
+        self.passed += other.passed
+        self.failed += other.failed
+        self.skips += other.skips
+        self.known_faults = sorted({*self.known_faults, *other.known_faults})  # a test may run in several builds
+
+    def counts(self):
+        return {"passed": self.passed, "failed": self.failed, "skipped": len(self.skips), "known faults": len(self.known_faults)}
+
+
+@dataclasses.dataclass
 class Batch:
     """Files that share a pytest process, and so the fixtures of a session."""
     files: list
@@ -65,11 +82,29 @@ def make_batches(tests, max_files, depth=None):
     return sorted(batches, key=lambda batch: (batch.files[0].startswith("tests/wire/"), -sum(counts[file] for file in batch.files)))
 
 
-def pytest_counts(code, output):
+def pytest_skips(output):
+    """The reason of each skipped test, from the summary of -rs."""
+    return [reason for number, reason in re.findall(r"^SKIPPED \[(\d+)\] \S+ (.*)", output, re.M) for _ in range(int(number))]
+
+
+def pytest_outcome(code, output):
     """A process that ends badly, or without totals, counts as a failure."""
     totals = re.findall(r"^(?:=+ )?(\d+ \w+.*) in [\d.]+s", output, re.M)
-    found = collections.Counter({word: int(n) for n, word in re.findall(r"(\d+) (passed|failed|skipped|error)", "".join(totals[-1:]))})
-    return {"passed": found["passed"], "failed": max(found["failed"] + found["error"], int(code != 0 or not found)), "skipped": found["skipped"]}
+    found = collections.Counter({word: int(n) for n, word in re.findall(r"(\d+) (passed|failed|skipped|error|xfailed)", "".join(totals[-1:]))})
+    skips = pytest_skips(output)
+    skips += ["pytest has printed no reason"] * (found["skipped"] - len(skips))
+    failed = max(found["failed"] + found["error"], int(code != 0 or not found))
+    return Outcome(found["passed"], failed, skips, re.findall(r"^known fault: (.*)", output, re.M))
+
+
+def meson_outcome(code, output):
+    """Meson reports only programs that skip everything. The cases that cmocka skips are in the full log."""
+    found = collections.Counter({word: int(n) for word, n in re.findall(r"^(Ok|Fail|Timeout): +(\d+)", output, re.M)})
+    skipped = re.findall(r"(\w+) +SKIP ", output)
+    for log in re.findall(r"^Full log written to (.*)", output, re.M):
+        skipped += re.findall(r"^\[  SKIPPED \] (\w+)$", Path(log).read_text(errors="replace"), re.M)
+    failed = max(found["Fail"] + found["Timeout"], int(code != 0 or not found["Ok"]))
+    return Outcome(found["Ok"], failed, [f"the C test {name} cannot run here" for name in dict.fromkeys(skipped)])
 
 
 def failure_report(output):
@@ -89,7 +124,7 @@ class Runner:
     def __init__(self, memory):
         """MEMORY is the directory for the files of tests that are not about disks."""
         self.memory, self.part = memory, ""
-        self.totals, self.skips, self.failures = collections.Counter(), collections.Counter(), []
+        self.totals, self.failures = Outcome(), []
         self.lock, self.running, self.is_stopped = threading.RLock(), set(), False
         LOGS.mkdir(parents=True, exist_ok=True)
 
@@ -114,10 +149,10 @@ class Runner:
             for process in self.running:
                 process.terminate()
 
-    def record(self, name, output, **counts):
+    def record(self, name, output, outcome):
         with self.lock:
-            self.totals.update(counts)
-            if counts.get("failed"):
+            self.totals.add(outcome)
+            if outcome.failed:
                 self.failures += re.findall(r"^(?:FAILED|ERROR) tests/.*", output, re.M) or [f"FAILED {self.part}: {name}"]
                 print(f"FAILED: {name}\n{failure_report(output)}")
 
@@ -125,7 +160,7 @@ class Runner:
         """The output of a command that must succeed."""
         code, output = self.execute(name, command, **variables)
         if code != 0:
-            self.record(name, output, failed=1)
+            self.record(name, output, Outcome(failed=1))
             raise StepFailed
         return output
 
@@ -136,12 +171,10 @@ class Runner:
     def c_tests(self, build, *selection):
         code, output = self.execute("c-tests", ["meson", "test", "-C", build.path, "--no-rebuild", "--print-errorlogs", f"--num-processes={CORES}",
                                                 *selection], TMPDIR=self.memory)
-        found = collections.Counter({word: int(n) for word, n in re.findall(r"^(Ok|Fail|Timeout|Skipped): +(\d+)", output, re.M)})
-        failed = max(found["Fail"] + found["Timeout"], int(code != 0 or not found["Ok"]))
+        outcome = meson_outcome(code, output)
         with self.lock:
-            self.skips.update(f"the C test {name} cannot run here" for name in re.findall(r"(\w+) +SKIP ", output))
-            self.record(f"C tests of {build.name}", re.sub(r"(?m)^.* OK +[\d.]+s\n", "", output), passed=found["Ok"], failed=failed, skipped=found["Skipped"])
-            print(f"  C tests: {found['Ok']} passed, {failed} failed")
+            self.record(f"C tests of {build.name}", re.sub(r"(?m)^.* OK +[\d.]+s\n", "", output), outcome)
+            print(f"  C tests: {outcome.passed} passed, {outcome.failed} failed")
 
     def python_tests(self, build, folders, selection="", real_time=False, max_files=8, depth=None, waiters=CORES * WAITERS_PER_CORE):
         """Runs the tests of FOLDERS that have the marks SELECTION: first those under the scheduler, and then those in real time."""
@@ -174,13 +207,11 @@ class Runner:
         limit = ["timeout", "--signal=ABRT", "--kill-after=10", str(BATCH_LIMIT_S)]  # at this signal, pytest reports where it hangs
         place = {} if "disk" in batch.marks else {"TMPDIR": self.memory}
         code, output = self.execute(batch.name(), [*limit, *command, *batch.arguments(selection)], ROOST=str(build.executable), **place)
-        counts = pytest_counts(code, output)
+        outcome = pytest_outcome(code, output)
         with self.lock:
-            for number, reason in re.findall(r"^SKIPPED \[(\d+)\] \S+ (.*)", output, re.M):
-                self.skips[reason] += int(number)
-            self.record(batch.name(), output, **counts)
+            self.record(batch.name(), output, outcome)
             more = f" and {len(batch.files) - 1} more" if batch.files[1:] else ""
-            print(f"  {batch.files[0]}{more}:", *(f"{n} {word}," for word, n in counts.items() if n), f"{time.monotonic() - began:.0f} s")
+            print(f"  {batch.files[0]}{more}:", *(f"{n} {word}," for word, n in outcome.counts().items() if n), f"{time.monotonic() - began:.0f} s")
 
     def run_part(self, name, function):
         self.part, began = name, time.monotonic()
@@ -194,6 +225,11 @@ class Runner:
             sys.exit("The tests were interrupted.")
 
     def print_totals(self):
-        for line in [*(f"skipped {n}: {reason}" for reason, n in self.skips.most_common()), *self.failures]:
+        for reason, number in collections.Counter(self.totals.skips).most_common():
+            print(f"skipped {number}: {reason}")
+        for fault in self.totals.known_faults:
+            print(f"known fault: {fault}")
+        for line in self.failures:
             print(line)
-        print(", ".join(f"{self.totals[word]} {word}" for word in ("passed", "failed", "skipped")))
+        print(f"known faults: {len(self.totals.known_faults)}")
+        print(f"{self.totals.passed} passed, {self.totals.failed} failed, {len(self.totals.skips)} skipped")

@@ -7,7 +7,7 @@ import pytest
 
 from builds import ROOT, staleness
 from project import fail_on, tracked
-from runner import make_batches, pytest_counts
+from runner import make_batches, pytest_outcome
 
 pytestmark = pytest.mark.smoke
 
@@ -32,7 +32,7 @@ def test_each_test_is_in_one_batch():
     (0, "...", 0, 1),
 ])
 def test_a_batch_passes_only_with_totals_and_status_0(code, output, passed, failed):
-    assert pytest_counts(code, output).items() >= {"passed": passed, "failed": failed}.items()
+    assert pytest_outcome(code, output).counts().items() >= {"passed": passed, "failed": failed}.items()
 
 
 def test_a_stale_executable_is_reported(tmp_path):

@@ -14,7 +14,6 @@ from mupdate import Mupdate, serves, state
 from registry import connect, copy_path, wait_for_wall
 from roost import PASSWORD, Daemon, Murder, free_port, scram_line, status, wait_for
 
-pytestmark = pytest.mark.slow
 REFUSED = "restrict_backends forbids"
 
 

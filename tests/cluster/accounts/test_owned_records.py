@@ -10,8 +10,6 @@ from api_cluster import ApiCluster
 from registry_table import kind_of, kinds_with
 from roost import PASSWORD, wait_for
 
-pytestmark = pytest.mark.slow
-
 OF_USERS = kinds_with("OWNER_USER", "OWNER_USER_OR_DOMAIN")
 OF_DOMAINS = kinds_with("OWNER_DOMAIN", "OWNER_USER_OR_DOMAIN")
 

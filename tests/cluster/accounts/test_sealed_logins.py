@@ -22,8 +22,6 @@ from authenticator import App, Person
 from local import Lmtp
 from roost import LOGIN_SECRET, PASSWORD, RESTRICTED, RESTRICTED_PASSWORD, TICKET_KEY, reload, scram_line, server_salt, status, wait_for, write_server_file
 
-pytestmark = pytest.mark.slow
-
 NEW_SECRET = "another-login-secret-that-only-the-tests-use"
 PROBLEMS = {"logins_unencrypted", "logins_decrypting", "login_secret_differs"}
 

@@ -126,7 +126,6 @@ def test_a_typing_error_on_all_hosts_bounces_nothing(small_site):
     assert "no daemon" in m.roost("config", "confirm")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("old, user, new, orphans", [
     ({}, "uma", RULES, False), ({}, "uma", {"virtdomains": "userid"}, True),
     (RULES, "uma.k", {"unixhierarchysep": "no", "username_tolower": "no"}, False),
@@ -144,7 +143,6 @@ def test_only_rules_that_orphan_an_account_need_a_confirmation(small_site, old, 
     assert m.codes(address) == [550 if orphans else 250]
 
 
-@pytest.mark.slow
 def test_users_from_before_virtdomains_move_into_their_domains():
     m = Site(())
     m.start()

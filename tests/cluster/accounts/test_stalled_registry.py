@@ -71,7 +71,6 @@ def test_changes_take_effect_during_the_stall_and_reach_the_disk_afterwards():
         assert is_refused(m, "ann") and is_refused(m, "eve")
 
 
-@pytest.mark.slow
 def test_stalled_members_hand_over_and_reconnect():
     with Murder(backends=PAIR) as m:
         start(m)
@@ -106,7 +105,6 @@ def test_a_change_whose_own_sync_stalls_takes_effect():
         assert is_refused(m, "ann")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("size", ["16k", "76k", "88k"])
 def test_without_room_in_memory_the_member_waits_for_its_disk(small_disk, size):
     with Murder(limits={"sandbox": "no"}) as m:

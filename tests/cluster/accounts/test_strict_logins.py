@@ -169,7 +169,6 @@ def test_an_application_password_has_no_role(m, name):
         assert phone.cmd('LIST "" INBOX*')[0] == desk.cmd('LIST "" INBOX*')[0]
 
 
-@pytest.mark.slow
 def test_a_failover_gives_an_application_password_no_role(network):
     with strict_cluster("backenda1", "backenda2") as m, session(m, APPOINTED, new_app_password(m, APPOINTED)) as phone:
         check_ordinary_rights(phone, APPOINTED)
@@ -177,7 +176,6 @@ def test_a_failover_gives_an_application_password_no_role(network):
         check_ordinary_rights(phone, APPOINTED)
 
 
-@pytest.mark.slow
 def test_the_status_names_a_member_with_an_unlisted_address(network):
     pair = Murder(backends={"backenda": ["backenda1", "backenda2"]}, limits={**KEYS, "privileged_networks": "10.9.0.1"})
     for d in pair.members.values():

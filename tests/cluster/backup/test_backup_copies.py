@@ -222,7 +222,6 @@ def test_the_second_copy_restores_the_cluster_and_refills_the_first(site):
     assert history < site.objects("backenda1")
 
 
-@pytest.mark.slow
 def test_a_full_disk_is_reported_and_does_not_stop_the_backups(tmp_path, small_disk):
     disk = small_disk("8m")
     with TwoCopies(tmp_path, str(disk), pairs=1) as site:

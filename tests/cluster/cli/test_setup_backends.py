@@ -88,7 +88,6 @@ def has_encrypted_logins(host):
     return any(b'"hash":"sealed:' in path.read_bytes() for path in host.root.glob("lib/roost/backend-*/**/*") if path.is_file())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("order", [("mupdate", "backend-backenda1", "login", "frontend"), ("frontend", "login", "backend-backenda1", "mupdate")], ids=["usual", "reverse"])
 def test_a_running_site_is_converted_and_goes_back(tmp_path, order):
     def has_finished(notice):

@@ -65,7 +65,6 @@ def test_a_conversion_names_what_it_needs(tmp_path, line, message):
     assert "logins" not in (tmp_path / "plan").read_text()
 
 
-@pytest.mark.slow
 def test_a_running_site_is_converted(tmp_path):
     write_earlier_plan(tmp_path)
     assert "roost setup --strict-logins" in run_setup(tmp_path)

@@ -85,7 +85,6 @@ def test_archived_mail_returns_with_its_disk(site, point, restarts):
 
 
 @pytest.mark.parametrize("plan", ["/etc/fstab", "/etc/systemd/system"])
-@pytest.mark.slow
 def test_the_first_use_waits_for_a_planned_disk(site, point, plan):
     if not os.path.exists(plan):
         pytest.skip(f"there is no {plan}")
@@ -102,7 +101,6 @@ def test_the_first_use_waits_for_a_planned_disk(site, point, plan):
             site.stop()
 
 
-@pytest.mark.slow
 def test_a_mount_beside_the_configuration_does_not_make_that_writable(site, point):
     (point.parent / "etc").mkdir()
     site.first.values["users_file"] = shutil.copy(site.users, point.parent / "etc")

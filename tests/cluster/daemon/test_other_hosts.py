@@ -36,7 +36,6 @@ def count_mail(site):
         return int(c.select()[1][0])
 
 
-@pytest.mark.slow
 def test_the_default_budget_is_a_share_of_the_memory(site, monkeypatch):
     imitate(site, monkeypatch, memory_mb=96)
     site.start().create_user("fred")
@@ -79,7 +78,6 @@ def test_loops_follow_the_limits_of_the_process(site, limit, loops):
 
 
 @pytest.mark.skipif(resource.getpagesize() != 4096, reason="this machine has large pages")
-@pytest.mark.slow
 def test_data_from_a_host_with_larger_pages(site, monkeypatch):
     def page_size():
         return struct.unpack_from("<I", Path(site.first.values["partition-default"], "index/data.mdb").read_bytes(), 40)[0]
@@ -110,7 +108,6 @@ def test_a_missing_algorithm_is_named(tmp_path):
     assert "X25519" in roost("backup", "--public-key", tmp_path / "key", env={"LD_PRELOAD": preload(library)}, status=1)
 
 
-@pytest.mark.slow
 def test_replaced_certificates_are_loaded_without_a_signal(site):
     secret, public, port = Path(scratch.directory("roost-secret.")), Path(scratch.directory("roost-public.")), free_port()
 

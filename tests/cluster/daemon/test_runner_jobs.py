@@ -221,7 +221,6 @@ def test_every_job_has_a_case():
     assert sorted(re.search(r'\.name = "(.*?)"', body)[1] for body in definitions) == sorted([*CASES, "directory-accounts"])
 
 
-@pytest.mark.slow
 def test_a_refused_update_is_reported_and_repeated(tmp_path):
     m = Murder(users=[], limits=NAMING, loops=1)
     with contextlib.ExitStack() as stack:
@@ -244,7 +243,6 @@ def test_a_refused_update_is_reported_and_repeated(tmp_path):
         assert len(re.findall(r" warning role\.background\.delayed .*job=srs-key ", m.front.text())) == 1
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not schedule.IS_ACTIVE, reason="only the scheduler injects this fault")
 def test_the_directory_reports_and_repeats_its_own_updates():
     """They pass no relay, so its disk refuses them."""
@@ -261,7 +259,6 @@ def test_the_directory_reports_and_repeats_its_own_updates():
         wait_for(lambda: not delayed_jobs(m), "the warning ends", PATIENCE_S, pause=2)
 
 
-@pytest.mark.slow
 def test_an_outage_of_the_directory_delays_jobs_without_a_warning():
     with Murder(users=[], loops=1) as m:
         front = m.add_frontend(COUNTING)

@@ -13,8 +13,6 @@ from local import Lmtp
 from roost import ROOT, Murder, wait_for
 from schedule import preload
 
-pytestmark = pytest.mark.slow
-
 SLOW, DOWN = "5000 127.0.0.1", "20000 down"
 
 

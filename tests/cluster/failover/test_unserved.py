@@ -115,7 +115,6 @@ def test_requests_are_counted_without_the_clients_mistakes():
         assert re.search(r"(?m)^roost_frontend_served_ratio\S* 1\.0+$", frontend.get("/metrics")[1])
 
 
-@pytest.mark.slow("answers", "lease", "accepts")
 @pytest.mark.parametrize("faults, is_forced", [
     pytest.param(["mute,frontend:*,M"], False, id="requests"),
     pytest.param(["mute,M,frontend:*"], False, id="answers"),
@@ -134,7 +133,6 @@ def test_the_role_moves_within_15_seconds_and_clients_only_wait(faults, is_force
         assert len(read(frontend, "ann")) == 1
 
 
-@pytest.mark.slow
 def test_an_idle_site_writes_nothing_and_still_notices():
     def files():
         return {path: os.stat(path).st_mtime_ns for top, _, names in os.walk(cluster.dir) for path in (f"{top}/{name}" for name in names)}
@@ -150,7 +148,6 @@ def test_an_idle_site_writes_nothing_and_still_notices():
             until_empty(lambda: moves(cluster) != 1, "the role moves", 60)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fault, frontends, seconds", [
     ("mute,frontend:frontend1,MASTER", 2, 60), ("mute,backend:*,frontend:*", 1, 60),
     ("disk,backend:*/*,3000", 1, 600), ("disk,backend:*/*,9000", 1, 90), ("disk,REPLICA/*,9000", 1, 90), ("stuck,REPLICA/flusher", 1, 60),
@@ -165,7 +162,6 @@ def test_nothing_moves_unless_the_master_is_the_cause(fault, frontends, seconds)
         assert re.search(r'outcome="(late|failed|unanswered)"\S* [1-9]', cluster.frontends[0].get("/metrics")[1]), "the fault has had no effect"
 
 
-@pytest.mark.slow
 def test_the_end_of_an_outage_of_both_members_moves_nothing():
     """The partner's answers arrive first, as when TCP repeats the master's later."""
     with site() as cluster, traffic(cluster.frontends, ["ann"]):
@@ -179,7 +175,6 @@ def test_the_end_of_an_outage_of_both_members_moves_nothing():
             assert moves(cluster) == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("silent", [0, 1])
 def test_a_silent_third_member_costs_only_its_own_check(silent):
     with site({"backenda": 3}) as cluster:
@@ -190,7 +185,6 @@ def test_a_silent_third_member_costs_only_its_own_check(silent):
         assert is_served and seconds < 12 and cluster.master("backenda") is replicas[1 - silent]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("silent_s", [6.3, 6.8])
 def test_a_late_first_greeting_of_the_partner_costs_little(silent_s):
     with site() as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
@@ -204,7 +198,6 @@ def test_a_late_first_greeting_of_the_partner_costs_little(silent_s):
         assert is_served and seconds < silent_s + 2 * (silent_s - 5) + 3 and moves(cluster) == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("servers", [None, PAIR_AND_SINGLE], ids=["one server", "two servers"])
 def test_a_wrong_proxy_password_and_its_correction_move_nothing(servers):
     with site(servers) as cluster, traffic(cluster.frontends):
@@ -221,7 +214,6 @@ def test_a_wrong_proxy_password_and_its_correction_move_nothing(servers):
         assert moves(cluster) == 0 and "was replaced" not in cluster.run("status").stdout
 
 
-@pytest.mark.slow
 def test_a_master_that_alone_rejects_the_frontend_is_replaced():
     with site(PAIR_AND_SINGLE) as cluster:
         with open(cluster.mupdate.values["users_file"]) as f:
@@ -238,7 +230,6 @@ def test_a_master_that_alone_rejects_the_frontend_is_replaced():
             until_empty(lambda: moves(cluster) != 2, "the role moves back", 30)
 
 
-@pytest.mark.slow
 def test_a_pause_of_the_frontend_moves_nothing():
     with site() as cluster, contextlib.ExitStack() as stack:
         frontend = cluster.frontends[0]
@@ -254,7 +245,6 @@ def test_a_pause_of_the_frontend_moves_nothing():
         assert counts(frontend, "imap")[1] == len(USERS) and moves(cluster) == 0
 
 
-@pytest.mark.slow
 def test_a_partner_that_only_greets_is_tried_once():
     with site() as cluster:
         with traffic(cluster.frontends), schedule.faults("mute,frontend:*,backend:*"):
@@ -262,14 +252,12 @@ def test_a_partner_that_only_greets_is_tried_once():
         assert moves(cluster) == 1
 
 
-@pytest.mark.slow
 def test_an_operator_can_turn_it_off():
     with site(failover_if_unserved="no") as cluster, schedule.faults(f"mute,frontend:*,backend:{cluster.master('backenda').name}"):
         assert not timed(read, cluster.frontends[0], "ann")[0]
         assert moves(cluster) == 0 and "frontend.server.unserved" in cluster.frontends[0].text()
 
 
-@pytest.mark.slow
 def test_a_master_at_its_limit_of_connections_stays():
     with site(imap_login_timeout_s=900) as cluster, contextlib.ExitStack() as held:
         master = cluster.master("backenda")
@@ -282,7 +270,6 @@ def test_a_master_at_its_limit_of_connections_stays():
         assert moves(cluster) == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("users, expected", [(["ann", "Ann+x", "ann+y"], 0), (USERS, 1)])
 def test_errors_move_the_role_only_for_several_users_and_not_again_soon(users, expected):
     """Both members defer this mail, so a move does not help."""
@@ -298,7 +285,6 @@ def test_errors_move_the_role_only_for_several_users_and_not_again_soon(users, e
         assert moves(cluster) == 2 * expected
 
 
-@pytest.mark.slow
 def test_clients_that_idle_or_do_not_read_are_not_unserved():
     with site() as cluster, contextlib.ExitStack() as stack:
         frontend = cluster.frontends[0]
@@ -311,7 +297,6 @@ def test_clients_that_idle_or_do_not_read_are_not_unserved():
         assert row(frontend, "imap")["state"] == "ok" and moves(cluster) == 0
 
 
-@pytest.mark.slow
 def test_a_silent_server_is_refused_at_once_until_it_recovers():
     with site(PAIR_AND_SINGLE, home="backendb") as cluster:
         frontend = cluster.frontends[0]
@@ -329,7 +314,6 @@ def test_a_silent_server_is_refused_at_once_until_it_recovers():
             assert row(frontend, "lmtp", "backendb")["since_s"] < 15, "a second outage has its own duration"
 
 
-@pytest.mark.slow
 def test_few_deliveries_hang_at_a_server_that_passes_its_probes():
     def is_refused():
         others.append(postfix.submit(timed, receive, frontend, "ann"))
@@ -347,7 +331,6 @@ def test_few_deliveries_hang_at_a_server_that_passes_its_probes():
         assert sum(job.result()[0] for job in (first, *others)) == len(read(frontend, "ann"))
 
 
-@pytest.mark.slow
 def test_a_command_that_a_failing_master_has_received_waits_for_the_next_one():
     with site(failover_if_unserved="no") as cluster, imap(cluster.frontends[0], "ann", PASSWORD) as session:
         master, frontend, text = cluster.master("backenda"), cluster.frontends[0], text_of("m1")

@@ -24,7 +24,6 @@ def has_messages(m, count):
     return f"MESSAGES {count})" in str(must(m.at("fred", m.first), "STATUS INBOX (MESSAGES)"))
 
 
-@pytest.mark.slow
 def test_a_frozen_master_drops_a_message_that_the_frontend_has_given_up(m):
     m.expect_event("backend.loop.hangs")
     mta = Lmtp(f"127.0.0.1:{m.add_frontend().lmtp}", timeout=900)

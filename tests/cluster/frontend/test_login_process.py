@@ -99,7 +99,6 @@ def test_a_session_outlives_its_first_ticket_through_a_failover_and_a_move(site)
         assert c.cmd("SELECT one")[1].startswith("OK")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seconds", [YEAR, -YEAR], ids=["ahead", "behind"])
 @pytest.mark.parametrize("host", ["frontend", "backend"])
 def test_tickets_work_and_expire_with_a_wrong_clock(site, host, seconds):

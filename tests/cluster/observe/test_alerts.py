@@ -122,7 +122,6 @@ def test_a_host_that_is_lost_and_replaced_is_mailed_once():
         assert labels(m) == ["WARNING:", "ENDED:"] and len(m.hook.events("vnd.roost.alert.problem.began")) == 1
 
 
-@pytest.mark.slow
 def test_the_survivor_of_two_hosts_mails_once_without_the_directory():
     """The rounds are longer, because the probes need some seconds to find that users are not served."""
     with alerting(delay_s=50) as m:
@@ -143,7 +142,6 @@ def test_the_survivor_of_two_hosts_mails_once_without_the_directory():
         assert labels(m)[1:] == ["ENDED:"]
 
 
-@pytest.mark.slow
 def test_maintenance_is_not_mailed():
     with alerting() as m:
         m.add_frontend()
@@ -154,7 +152,6 @@ def test_maintenance_is_not_mailed():
         assert kinds(m) == {"host_maintenance"} and not m.mails
 
 
-@pytest.mark.slow
 def test_the_directory_reports_the_only_member_and_stops_the_ping():
     with alerting(["backenda1"]) as m:
         pass_rounds(m, 1)
@@ -168,7 +165,6 @@ def test_the_directory_reports_the_only_member_and_stops_the_ping():
         assert labels(m) == ["CRITICAL:", "ENDED:"] and sender(m) is m.first
 
 
-@pytest.mark.slow
 def test_a_restart_of_all_senders_repeats_nothing():
     with alerting(["backenda1"]) as m:
         spare = m.add_frontend()
@@ -184,7 +180,6 @@ def test_a_restart_of_all_senders_repeats_nothing():
         assert "ENDED: frontend2" in wait_mail(m, 2)["Subject"]
 
 
-@pytest.mark.slow
 def test_a_frozen_sender_is_replaced():
     with alerting() as m:
         frozen = sender(m)
@@ -198,7 +193,6 @@ def test_a_frozen_sender_is_replaced():
         assert labels(m) == ["WARNING:", "ENDED:"]
 
 
-@pytest.mark.slow
 def test_an_unsent_mail_is_shown_and_leaves_through_any_mta():
     with alerting() as m:
         for d in watchers(m):
@@ -213,7 +207,6 @@ def test_an_unsent_mail_is_shown_and_leaves_through_any_mta():
         assert "alert_unsent" not in kinds(m) and sum("frontend2" in mail["Subject"] for mail in mails(m)) == 1
 
 
-@pytest.mark.slow
 def test_a_refused_address_neither_delays_nor_repeats_the_others_mail():
     with alerting(to=f"never@example.org {OUTSIDE}") as m:
         m.add_frontend().kill()
@@ -224,7 +217,6 @@ def test_a_refused_address_neither_delays_nor_repeats_the_others_mail():
         assert OUTSIDE in done.stdout and "never@example.org: smtp_host: 550" in done.stderr and labels(m)[2] == "TEST:"
 
 
-@pytest.mark.slow
 def test_a_healthy_site_writes_nothing_and_a_brief_problem_is_not_mailed():
     with alerting() as m:
         def files():
@@ -239,7 +231,6 @@ def test_a_healthy_site_writes_nothing_and_a_brief_problem_is_not_mailed():
         assert [line for d, size in logs.items() for line in d.text()[size:].splitlines() if " debug " not in line] == []
 
 
-@pytest.mark.slow
 def test_a_reload_turns_alerts_on_and_off():
     with Murder() as m:
         for value in "yes", "no":

@@ -11,7 +11,6 @@ from local import Lmtp
 from roost import PASSWORD, wait_for
 from watched import WatchedMurder, get, problems, wait_problems
 
-pytestmark = pytest.mark.slow
 needs_scheduler = pytest.mark.skipif(not schedule.IS_ACTIVE, reason="the scheduler injects the fault")
 USERS = "fred", "bob"
 

@@ -3,8 +3,6 @@ import contextlib
 import json
 import shutil
 
-import pytest
-
 from api import Api, basic
 from host_records import keep_backups_on, planned, write_joined, write_plan, write_reports
 from roost import PASSWORD, Murder, http, kill_together, wait_for
@@ -143,7 +141,6 @@ def test_backups_that_are_missing_or_out_of_reach():
         assert api(front).get("/backups")["items"][0]["out_of_reach"]
 
 
-@pytest.mark.slow
 def test_a_host_that_stays_behind_the_plan():
     with two_hosts() as m:
         hosts = [planned(1, mupdate=True), planned(2)]

@@ -32,8 +32,8 @@ def cluster(request):
     return cluster
 
 
-@pytest.mark.parametrize("accident", [deleted, *(pytest.param(accident, marks=pytest.mark.slow) for accident in (renamed, replaced))])
-@pytest.mark.parametrize("role", ["master", pytest.param("replica", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("accident", [deleted, renamed, replaced])
+@pytest.mark.parametrize("role", ["master", "replica"])
 def test_the_partner_continues_and_restores_the_copy(cluster, role, accident):
     victim, partner = sorted(cluster.members, key=lambda member: member.page()["role"] != role)
     accident(victim.values["partition-default"])
@@ -47,7 +47,6 @@ def test_the_partner_continues_and_restores_the_copy(cluster, role, accident):
         assert session.subjects("INBOX") == ["m1", "m2"]
 
 
-@pytest.mark.slow
 def test_an_idle_member_notices(cluster):
     replica = next(member for member in cluster.members if member is not cluster.master("backenda"))
     renamed(replica.values["partition-default"])
@@ -55,7 +54,6 @@ def test_an_idle_member_notices(cluster):
     cluster.heal()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("cluster", [1], indirect=True)
 def test_a_single_member_defers_mail(cluster):
     deleted(cluster.members[0].values["partition-default"])

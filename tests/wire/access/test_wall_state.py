@@ -1,10 +1,6 @@
 """When restrict_backends comes into force, and when it ends."""
-import pytest
-
 from registry import wait_for_wall
 from roost import Murder, status, wait_for
-
-pytestmark = pytest.mark.slow
 
 
 def restart(daemon, value):

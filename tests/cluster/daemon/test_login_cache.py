@@ -10,7 +10,6 @@ from descriptor_store import DescriptorStore
 from login import Client
 from roost import PASSWORD, Murder, http, wait_for
 
-pytestmark = pytest.mark.real_time
 NEW_PASSWORD = "a new and different password"
 
 

@@ -1,4 +1,6 @@
-"""An input on which daemons crash or hang twice is left out by all of them, until the operator lets it be tried again."""
+"""An input on which daemons crash or hang twice is left out by all of them, until the operator lets it be tried again.
+
+The cases with a hang need real time, because the daemons read their threads' states and processor time from the kernel."""
 import concurrent.futures
 import contextlib
 import ctypes
@@ -15,16 +17,20 @@ import jmap
 from imap_commands import ok
 from local import delivery_code
 from roost import ROOT, Murder, Raw, http, status, wait_for, wait_for_level
+from schedule import preload
 from threads import threads
 
-pytestmark = [pytest.mark.real_time, pytest.mark.slow]
+
+@pytest.fixture(scope="module")
+def library(tmp_path_factory):
+    path = tmp_path_factory.mktemp("bugs") / "bugs.so"
+    subprocess.run(["cc", "-shared", "-fPIC", "-fno-builtin", "-o", path, f"{ROOT}/tests/lib/decoder_bugs.c", "-ldl"], check=True)
+    return path
 
 
 @pytest.fixture
-def m(tmp_path, monkeypatch, request):
-    library = tmp_path / "bugs.so"
-    subprocess.run(["cc", "-shared", "-fPIC", "-fno-builtin", "-o", library, f"{ROOT}/tests/lib/decoder_bugs.c", "-ldl"], check=True)
-    monkeypatch.setenv("LD_PRELOAD", str(library))
+def m(library, tmp_path, monkeypatch, request):
+    monkeypatch.setenv("LD_PRELOAD", preload(library))
     monkeypatch.setenv("BUGS_FIXED", str(tmp_path / "fixed"))
     m = Murder(backends={"backenda": ["backenda1", "backenda2"]}, loops=1, limits={"hang_timeout_s": 1, "search_index": "yes" if "indexer" in request.node.name else "no"})
     m.start_pair()
@@ -87,6 +93,7 @@ def bad_search(word):
     return f"SEARCH CHARSET euc-kr SUBJECT {{{len(word) + 2}+}}\r\n\u00e4{word}"
 
 
+@pytest.mark.real_time("SLEEP")
 @pytest.mark.parametrize("word", ["RECURSE", "SLEEP"])
 def test_a_message_that_ends_the_indexer_stays_available(m, word, tmp_path):
     assert delivery_code(m.front, "fred", b"Subject: sound\r\n\r\nsecret\r\n") == 250
@@ -118,6 +125,7 @@ def test_a_message_that_ends_the_indexer_stays_available(m, word, tmp_path):
     assert "crash retry" in m.roost("audit").stdout
 
 
+@pytest.mark.real_time("SPIN-0", "SLEEP-0")
 @pytest.mark.parametrize("word, lines", [("ABORT", 100_000), ("SPIN", 0), ("SLEEP", 0)])
 def test_a_delivery_is_deferred(m, word, lines):
     message = b"Content-Type: text/plain; charset=euc-kr\r\n\r\n\xb0\xa1" + word.encode() + b"\r\n" + b"text\r\n" * lines
@@ -181,6 +189,7 @@ def test_a_frontend_refuses_a_command(m, tmp_path):
     ok(imap(m, "CREATE BadName"))
 
 
+@pytest.mark.real_time
 def test_a_lock_and_a_signal_from_outside_blame_no_input(m):
     master = m.wait_master()
     pid = master.process.pid

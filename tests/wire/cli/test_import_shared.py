@@ -121,6 +121,60 @@ def test_readers_are_switched_one_after_another(team):
     assert "0 copied" in team.copy(team.ann).splitlines()[-1]
 
 
+@pytest.mark.parametrize("readers", [["ann"], ["bob"], ["ann", "bob"]], ids=["switched", "unswitched", "both"])
+def test_after_one_readers_switch_a_run_only_adds_to_a_shared_folder(team, readers):
+    news, here = Folder({1: "a", 2: "b", 3: "c"}), "Shared Folders/News"
+    news.acl = f"{team.ann} lrswtea {team.bob} lrsa {team.eve} lr"
+    views = team.share("Public/News", news, ann="lrswtea", bob="lrsa")
+    team.copy(team.ann, team.bob)
+    team.copy(team.ann, "--switch")
+    with team.client(team.ann) as c:
+        c.select(f'"{here}"')
+        c.uid("STORE", "2", "+FLAGS", r"\Deleted")
+        c.expunge()
+        c.append(f'"{here}"', None, None, mail("own"))
+        assert c.deleteacl(f'"{here}"', team.eve)[0] == "OK"
+    expected = team.read(team.ann, here) | {4: ""}
+    del news.bodies[1]
+    news.bodies[4] = mail("stray")
+    for view in views:
+        view.flags, view.acl = {3: r"\Flagged"}, f"{team.ann} lrsa {team.bob} lrsa {team.eve} lrs anyone lr"
+    for options in (), ("--mirror",):
+        team.copy(*(getattr(team, name) for name in readers), *options)
+        assert team.read(team.ann, here) == expected
+        assert (team.rights(team.ann, here), team.rights(team.eve, here)) == ("lrswtea", "")
+    news.bodies.clear()
+    team.copy(*(getattr(team, name) for name in readers), "--mirror")
+    assert team.read(team.ann, here) == expected
+
+
+def test_a_shared_folder_stays_switched_when_its_reader_is_renamed(team):
+    news = Folder({1: "a", 2: "b"})
+    team.share("Public/News", news, ann="lrs", bob="lrs")
+    team.copy(team.ann, team.bob)
+    team.copy(team.ann, "--switch")
+    team.run("rename", team.ann, f"anna@{team.domain}", command="user")
+    del news.bodies[1]
+    team.copy(team.bob)
+    assert list(team.read(team.bob, "Shared Folders/News")) == [1, 2]
+
+
+def test_a_switched_reader_keeps_their_flags_until_they_switch_back(team):
+    news, here = Folder({1: "a", 2: "b"}), "Shared Folders/News"
+    view, = team.share("Public/News", news, ann="lrs")
+    view.flags = {2: r"\Seen"}
+    team.copy(team.ann, "--switch")
+    del news.bodies[1]
+    view.flags = {}
+    team.copy(team.ann)
+    assert team.read(team.ann, here) == {1: "", 2: r"\Seen"}
+    news.bodies[1] = mail("a")
+    team.copy(team.ann, "--switch-back")
+    del news.bodies[1]
+    team.copy(team.ann)
+    assert list(team.read(team.ann, here)) == [2]
+
+
 def test_a_failed_switch_does_not_switch_the_shared_folders(team):
     news = Folder({1: "a", 2: "b"})
     team.share("Public/News", news, ann="lrs", bob="lrs")

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import scratch
 from postfix_queue import PostfixQueue, record
-from roost import ROOST, roost, wait_for, write_admin_config
+from roost import ROOST, Murder, roost, wait_for, write_admin_config
 
 SECRET = "a-secret-for-the-copies-of-the-queue"
 numbers = itertools.count(1)
@@ -47,11 +47,14 @@ class CopyingHost:
                                                            **m.wall_keys, **keys})
         self.start()
 
-    def start(self):
+    def launch(self):
         (self.dir / "roost/control").unlink(missing_ok=True)
         with open(self.log, "ab") as log:
             self.process = scratch.popen([ROOST, "queue", "serve-copies", "--sandbox", "-C", self.config], env={**os.environ, **self.queue.environment()},
                                          stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def start(self):
+        self.launch()
         wait_for(self.status, "the service for copies answers")
 
     def boot(self):
@@ -134,3 +137,17 @@ class CopyingHost:
             wait_for(lambda: self.status()["copied"] == copied + 1, "a further message is copied")
             path.unlink()
         wait_for(lambda: self.status()["remaining"] == copied, "its copy is dropped")
+
+
+@contextlib.contextmanager
+def cluster(**keys):
+    """A pair that stores copies. Its host() starts a CopyingHost."""
+    with contextlib.ExitStack() as undo:
+        m = undo.enter_context(Murder(backends={"backenda": ["backenda1", "backenda2"]}, limits={"queue_takeover_s": 5, **keys}))
+        m.wait_master()
+        m.host = lambda *names, **more: undo.enter_context(contextlib.closing(CopyingHost(m, *names, **more)))
+        yield m
+
+
+def contents(host):
+    return {queue_id: path.read_bytes() for queue_id, path in host.files().items()}

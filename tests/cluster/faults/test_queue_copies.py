@@ -8,28 +8,15 @@ import pytest
 
 from local import Lmtp
 from postfix_queue import PostfixQueue
-from queue_copies import CopyingHost, new_id, queue_file
+from queue_copies import CopyingHost, cluster, contents, new_id, queue_file
 from roost import Murder, http, metric, roost, wait_for
 from wrong_clock import Clock
 
 LARGE = "\n".join(["x" * 900] * 700)  # two pieces
 
 
-@contextlib.contextmanager
-def cluster(**keys):
-    with contextlib.ExitStack() as undo:
-        m = undo.enter_context(Murder(backends={"backenda": ["backenda1", "backenda2"]}, limits={"queue_takeover_s": 5, **keys}))
-        m.wait_master()
-        m.host = lambda *names, **more: undo.enter_context(contextlib.closing(CopyingHost(m, *names, **more)))
-        yield m
-
-
 def problems(front):
     return {p["kind"] for p in json.loads(http(f"127.0.0.1:{front.admin}", "/health.json")[1])["problems"] if p["kind"].startswith("queue_")}
-
-
-def contents(host):
-    return {queue_id: path.read_bytes() for queue_id, path in host.files().items()}
 
 
 def test_one_other_host_gets_the_mail_that_waits_and_the_owner_yields_it():

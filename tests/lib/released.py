@@ -13,6 +13,7 @@ import schedule
 from roost import RESTRICTED, RESTRICTED_PASSWORD, ROOT, scram_line
 
 COMMIT = "812440402010dc22c861ac5167cccc05dc7952c6"
+LAST = "b561cdeacaaf96c7ff3cea8fec2335eac66e6a35"  # 0.5.0
 BEFORE_DAV = "2eef56a37d4e2d41ea3ebb6c5fd35cade6ce2672"
 # The sources of the first release are compiled as with -Dgrouped=true here, in half of the time.
 GROUPED = f"""  floor_sources = run_command('{ROOT}/src/group-sources', meson.current_build_dir() / name, floor_sources,

@@ -1,4 +1,4 @@
-"""The cluster of tests/released/0.3.0.tar.xz and 0.4.0.tar.xz, shared by the script that wrote them and the tests that open them."""
+"""The cluster of tests/released/RELEASE.tar.xz, from 0.3.0 on, shared by the script that wrote them and the tests that open them."""
 import contextlib
 import getpass
 import json
@@ -7,39 +7,45 @@ from pathlib import Path
 
 import dav
 import released_cluster
+import released_layout
 from authenticator import Person
 from roost import PASSWORD, Murder
 from tools import roost, write_admin_config
 
 USERS = ["ann", "bob"]  # on backenda and backendb. Their logins are in the registry
-# The rest describes only 0.4.0.
+# The rest does not describe 0.3.0. Only 0.4.0 has LEDGER_USER and the killed member.
 FACTOR_USER, LEDGER_USER = "cleo", "dan"  # on backenda, which was stopped in order, and on backendb, which was killed
 ORIGINAL_HOST, ORIGINAL_DIR = "mail.example.org", Path("/dev/shm/roost-released-site")  # as the backups name them
 
 
 class ReleasedSite(Murder):
-    """Two servers with an archive and a backup_url, not started. Since 0.4.0, the frontend has a login process."""
+    """Two servers with an archive and a backup_url, not started. Since 0.4.0, the frontend has a login process.
+    Since 0.5.0, logins are strict, the backends are restricted, and backenda is a pair, as the copies of a mail queue require."""
 
     def __init__(self, release):
-        super().__init__(users=[], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, sieve=True, separated=release != "0.3.0")
+        backends = {"backenda": ["backenda1", "backenda2"] if release == "0.5.0" else ["backenda1"], "backendb": ["backendb1"]}
+        super().__init__(users=[], backends=backends, sieve=True, separated=release != "0.3.0", restrict_backends=release == "0.5.0")
         self.path, self.second = Path(self.dir), self.members["backendb1"]
         self.naming = {"defaultdomain": "example.org"}
         self.signing = {"dkim_secret": "a-dkim-secret-that-only-the-tests-use", "dkim_signer": getpass.getuser(),
                         "dkim_socket": f"{self.dir}/dkim"} if self.separated else {}
         storage = {"backup_url": f"{self.dir}/backups", "archive_url": f"{self.dir}/archive", "archive_key_file": f"{self.dir}/key"}
+        self.config, self.front, self.frontend_keys = f"{self.dir}/admin.conf", None, {**self.naming, **self.signing}
+        write_admin_config(self.config, self.mupdate_port, **self.wall_keys, **self.naming, **self.signing, **storage)
+        if self.restrict_backends:
+            released_layout.apply(self)
+            self.frontend_keys.update(released_layout.FRONTEND)
+            for member in self.members.values():
+                member.values["queue_takeover_s"] = 5
         for member in self.members.values():
             member.values.update(self.naming, **storage, journal_segment_size="128K", journal_checkpoint="128K", expunge_delay=1 << 32,
                                  backup_interval_s=0, archive_after_s=5 * 365 * 86400, sendmail="/bin/true")
             member.write()
         self.mupdate.write()
-        self.config, self.front = f"{self.dir}/admin.conf", None
-        write_admin_config(self.config, self.mupdate_port)
-        with open(self.config, "a") as f:
-            f.writelines(f"{key}: {value}\n" for key, value in {**self.naming, **self.signing, **storage}.items())
 
     def start(self):
         super().start()
-        self.front = self.add_frontend({**self.naming, **self.signing}, web=True)
+        self.front = self.add_frontend(self.frontend_keys, web=True)
         return self
 
     def tool(self, *words, **options):

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""make_site.py EXECUTABLE RELEASE: write RELEASE.tar.xz, at format level 8. 0.3.0 is commit ed2704ed, and 0.4.0 is ed245a5d.
+"""make_site.py EXECUTABLE RELEASE: write RELEASE.tar.xz, at format level 8. 0.3.0 is commit ed2704ed, 0.4.0 is ed245a5d,
+and 0.5.0 is b561cdea.
 
 The archive has the files of a stopped cluster with two servers: packs with an attachment, archived mail, later mail in the journal, the registry
 with logins, an alias and a group, JMAP's ledgers, calendars and address books, the key, and two backups at backup_url. It also records what that
@@ -8,6 +9,10 @@ version showed, with its states and sync tokens, for tests/cluster/upgrade/test_
 0.4.0 adds a login process, indexes with checksums, a killed member, second factors, an encrypted DKIM key, the bin, a ledger's image, a recovery
 key, and setup's directory. Two things are edited, so that the tests depend on neither the date nor the machine: the expiry of setup's CA, and
 the boot id.
+
+0.5.0 has strict logins and restricted backends, with encrypted credentials. It adds a shared plan in two revisions, a mail queue with its copies,
+and a switched and an unswitched user with the state of their imports. All of that is in the backups too. It has no killed member, bin or ledger's
+image.
 
 Run it as root, with a clock that is earlier than the scheduler's (tests/scheduler/shared.h). Otherwise the CA and the codes of the
 authenticator app are not yet valid in scheduled tests."""
@@ -33,11 +38,14 @@ sys.path.insert(0, os.path.join(os.path.dirname(HERE), "lib"))
 import dav  # noqa: E402
 import jmap  # noqa: E402
 import packed_mail  # noqa: E402
+import released_imports  # noqa: E402
 from authenticator import App, Passkey  # noqa: E402
 from backed_up import saved_contents  # noqa: E402
-from registry import connect, wait_for_copies  # noqa: E402
+from queue_copies import CopyingHost  # noqa: E402
+from registry import connect, wait_for_copies, wait_for_wall  # noqa: E402
+from released_plan import Machine, revision  # noqa: E402
 from released_site import FACTOR_USER, LEDGER_USER, ORIGINAL_DIR, ORIGINAL_HOST, USERS, ReleasedSite  # noqa: E402
-from roost import PASSWORD, ROOST, ROOT, status, wait_for  # noqa: E402
+from roost import PASSWORD, ROOST, ROOT, scram_line, status, wait_for  # noqa: E402
 from tools import roost  # noqa: E402
 from traces import contents  # noqa: E402
 
@@ -46,11 +54,16 @@ BOOT_ID = Path("/proc/sys/kernel/random/boot_id").read_text().strip()
 
 
 def add_user(m, user, server):
-    subprocess.run([ROOST, "user", "create", user, server, "--password-stdin", "-C", m.config], input=PASSWORD + "\n", text=True, check=True)
+    """strict_accounts accepts the tests' short password only as a hash."""
+    options, secret = (["--hash"], scram_line(user, PASSWORD).partition(":")[2]) if m.restrict_backends else ([], PASSWORD + "\n")
+    m.tool("user", "create", user, server, "--password-stdin", *options, text=secret)
 
 
 def add_accounts(m):
     wait_for(lambda: all(status(d)["keeps_accounts"] and status(d)["format_level"] == 8 for d in m.members.values()), "the cluster is ready")
+    if m.restrict_backends:
+        wait_for_wall(m)
+        m.tool("domain", "create", "example.org")
     for user, server in zip(USERS, m.servers):
         add_user(m, user, server)
     for words in ("alias add info ann", "group create staff", "group add staff bob", "user vacation ann --text Away", "user forward bob bob@example.net"):
@@ -132,6 +145,53 @@ def add_ledger_image(m):
     return {"first_state": first_state, "seen": seen}
 
 
+def share_plan(m):
+    """`setup` gets the revision that the directory has, and `setup-behind` is the copy of a host that has missed it."""
+    machine = Machine(m, m.path / "setup")
+    machine.roost("setup", "--add-host", "b.test")
+    shutil.copytree(machine.setup, m.path / "setup-behind")
+    machine.roost("setup", "--spf-include", "example.net")
+    shutil.rmtree(m.path / "setup")
+    machine.setup.rename(m.path / "setup")
+    with contextlib.closing(connect(m)) as registry:
+        assert registry.get("site/plan")["sealed"]
+        assert registry.get("site/hosts")["serial"] == revision(m.path / "setup")["serial"] > revision(m.path / "setup-behind")["serial"]
+
+
+def add_queue_copies(m):
+    """`queue` gets the disk of a host that is then lost. Returns the ids of its messages."""
+    with contextlib.closing(CopyingHost(m, "lost")) as host:
+        ids = {"active": host.receive(), "deferred/A": host.receive(["done@example.net", "pat@example.net"]), "hold": host.receive()}
+        host.mark_done(ids["deferred/A"], "done@example.net")
+        for place, queue_id in ids.items():
+            host.move(queue_id, place)
+        host.settle()
+    for name in *ids, "roost":
+        shutil.copytree(host.dir / name, m.path / "queue" / name, ignore=shutil.ignore_patterns("milter", "control"))
+    return ids
+
+
+def add_imported_users(m):
+    """Each has then deleted a message in Roost, which only the state keeps from returning. Returns the source's URL."""
+    with contextlib.closing(released_imports.Imports(m)) as imports:
+        for user in released_imports.NAMES:
+            add_user(m, user, "backendb")
+            imports.run(user)
+        assert "is switched" in imports.run(released_imports.SWITCHED, "--switch")
+        for user in released_imports.NAMES:
+            with m.client(user) as c:
+                for command in "SELECT INBOX", r"UID STORE 2 +FLAGS (\Deleted)", "UID EXPUNGE 2":
+                    c.mail.imap(command)
+            assert imports.state_of(user, imports.source.url).is_dir()
+        return imports.source.url
+
+
+def check_credentials_are_encrypted(m):
+    with contextlib.closing(connect(m)) as registry:
+        accounts = json.dumps(registry.all(""))
+    assert '"hash": "sealed:' in accounts and "SCRAM-SHA-256$" not in accounts
+
+
 def hash_sealed_files(m):
     saved = saved_contents(m.path / "backups", m.path / "key")
     assert m.front.login.config in dict(saved)
@@ -187,6 +247,19 @@ def record_0_4_0(m):
     return {**shown, "dumps": {m.first.name: roost("dump", m.first)}}
 
 
+def record_0_5_0(m):
+    add_setup(m)
+    add_accounts(m.start())
+    m.wait_master()
+    share_plan(m)
+    shown = {"factors": add_factors(m), "dkim": add_dkim_key(m), "queue": add_queue_copies(m), "source_url": add_imported_users(m)}
+    check_credentials_are_encrypted(m)
+    shown.update(add_common_data(m), files=hash_sealed_files(m))
+    m.stop()
+    replace_boot_id(m)
+    return {**shown, "dumps": {name: roost("dump", member) for name, member in m.members.items()}}
+
+
 def pack(m, release):
     def check(entry):
         for data in contents((m.path / entry.name).read_bytes()) if entry.isfile() else ():
@@ -194,12 +267,12 @@ def pack(m, release):
         return entry
     names = ["users", "key", "mupdate", *m.members, *(d.name for d in m.front.daemons()), "archive", "backups", "shown.json"]
     with tarfile.open(f"{HERE}/{release}.tar.xz", "w:xz", preset=9) as tar:
-        for name in names + (["setup"] if m.separated else []):
+        for name in names + [name for name in ("setup", "setup-behind", "queue", "imports") if (m.path / name).exists()]:
             tar.add(m.path / name, name, filter=check)
 
 
 def main(release):
-    record = {"0.3.0": record_0_3_0, "0.4.0": record_0_4_0}[release]
+    record = {"0.3.0": record_0_3_0, "0.4.0": record_0_4_0, "0.5.0": record_0_5_0}[release]
     if ctypes.CDLL(None).unshare(CLONE_NEWUTS) != 0:
         sys.exit("a private host name needs root")
     socket.sethostname(ORIGINAL_HOST)

@@ -1,4 +1,4 @@
-"""This version opens and uses the sites that releases 0.3.0 and 0.4.0 stored. tests/released/make_site.py lists their content."""
+"""This version opens and uses the sites that the releases since 0.3.0 stored. tests/released/make_site.py lists their content."""
 import base64
 import contextlib
 import fcntl
@@ -17,14 +17,21 @@ import dav
 import jmap
 from addresses import exchange, netstring
 from authenticator import App, Passkey
+from imap_source import mail
+from queue_copies import CopyingHost
+from registry import connect, wait_for_wall
+from released_imports import NAMES, SWITCHED, UNSWITCHED, Imports
+from released_plan import Machine, can_have_machines, revision
 from released_site import LEDGER_USER, ORIGINAL_DIR, ORIGINAL_HOST, USERS, ReleasedSite
-from roost import ROOT, wait_for
+from roost import PASSWORD, ROOT, wait_for
 from tools import dump, roost, write_admin_config
 
-SINCE_0_4_0 = pytest.mark.parametrize("stored", ["0.4.0"], indirect=True)
+ONLY_0_4_0 = pytest.mark.parametrize("stored", ["0.4.0"], indirect=True)
+SINCE_0_4_0 = pytest.mark.parametrize("stored", ["0.4.0", "0.5.0"], indirect=True)
+SINCE_0_5_0 = pytest.mark.parametrize("stored", ["0.5.0"], indirect=True)
 
 
-@pytest.fixture(params=["0.3.0", "0.4.0"])
+@pytest.fixture(params=["0.3.0", "0.4.0", "0.5.0"])
 def stored(request):
     """The cluster, not started, and what the release showed of it."""
     dav.require_calendars()
@@ -87,7 +94,7 @@ def test_a_server_is_restored(stored):
     roost("verify", "--archive", "read", m.first)
 
 
-@SINCE_0_4_0
+@ONLY_0_4_0
 def test_only_the_killed_member_rebuilds_its_index(stored):
     m, shown = stored
     m.start().stop()
@@ -97,15 +104,19 @@ def test_only_the_killed_member_rebuilds_its_index(stored):
         roost("verify", "--archive", "read", member)
 
 
-@SINCE_0_4_0
-def test_each_second_factor_logs_in(stored):
-    m, shown = stored
-    person, secrets, passkey = m.start().person(), shown["factors"], Passkey()
+def assert_each_second_factor_logs_in(m, secrets):
+    person, passkey = m.person(), Passkey()
     passkey.id, passkey.key = bytes.fromhex(secrets["passkey_id"]), ec.derive_private_key(secrets["passkey"], ec.SECP256R1())
     for person.factor in passkey, App(secrets["totp"]):
         assert len(person.log_in().get("/login/factors")["items"]) == 3
     used, unused = secrets["codes"][:2]
     assert [person.send({"code": code}).status for code in (used, unused, unused)] == [401, 200, 401]
+
+
+@SINCE_0_4_0
+def test_each_second_factor_logs_in(stored):
+    m, shown = stored
+    assert_each_second_factor_logs_in(m.start(), shown["factors"])
 
 
 @SINCE_0_4_0
@@ -123,7 +134,7 @@ def test_the_signer_gets_the_key_of_the_published_record(stored):
     published.verify(private.sign(*signed), *signed)
 
 
-@SINCE_0_4_0
+@ONLY_0_4_0
 def test_items_are_restored_from_the_bin(stored):
     m, shown = stored
     assert m.start().bin() == shown["bin"]["items"]
@@ -133,7 +144,7 @@ def test_items_are_restored_from_the_bin(stored):
         assert {path: ann.get(path).text for path in shown["bin"]["texts"]} == shown["bin"]["texts"]
 
 
-@SINCE_0_4_0
+@ONLY_0_4_0
 def test_a_ledger_is_read_from_its_image(stored):
     """A master that cannot use an image gives the same answers from the log, but then writes a new image."""
     m, shown = stored
@@ -167,9 +178,7 @@ def at_original_path(m):
         yield
 
 
-@SINCE_0_4_0
-def test_a_lost_host_is_restored_with_the_recovery_key(stored, tmp_path):
-    m, shown = stored
+def lose_and_restore_host(m, shown, tmp_path):
     for name, kept in ("backups", "backups"), ("key", "key"), ("setup/private/recovery.key", "second-key"):
         shutil.move(m.path / name, tmp_path / kept)
     shutil.rmtree(m.dir)
@@ -179,15 +188,21 @@ def test_a_lost_host_is_restored_with_the_recovery_key(stored, tmp_path):
         assert "need the recovery key" in roost(*restore, status=1)
         roost(*restore, "--recovery-key", tmp_path / "second-key")
     assert {name: hashlib.sha256((m.path / name).read_bytes()).hexdigest() for name in shown["files"]} == shown["files"]
-    write_admin_config(m.config, m.mupdate_port)  # the restored file has the original port
+    write_admin_config(m.config, m.mupdate_port, **m.wall_keys)  # the restored file has the original port
     m.start()
     wait_for(lambda: set(USERS) <= set(m.tool("user", "blocked").split()), "the masters have restored the logins")
     m.tool("user", "confirm", "--all")
+
+
+@SINCE_0_4_0
+def test_a_lost_host_is_restored_with_the_recovery_key(stored, tmp_path):
+    m, shown = stored
+    lose_and_restore_host(m, shown, tmp_path)
     for user in USERS:
         assert without_mailbox_ids(m.seen_by(user)) == without_mailbox_ids(shown["users"][user])
 
 
-@SINCE_0_4_0
+@ONLY_0_4_0
 def test_setup_continues_from_its_plan(stored):
     m, shown = stored
     folder = m.path / "setup"
@@ -200,3 +215,135 @@ def test_setup_continues_from_its_plan(stored):
         for key in "ticket_key", "dkim_secret":
             assert f"\n{key}: {(folder / 'passwords' / key).read_text()}" in (folder / "hosts" / host / "login.conf").read_text()
     assert "nothing has changed" in m.setup()
+
+
+@SINCE_0_5_0
+def test_the_backends_stay_restricted(stored):
+    m, shown = stored
+    wait_for_wall(m.start())
+    with contextlib.closing(connect(m)) as registry:
+        assert "SCRAM-SHA-256$" not in json.dumps(registry.all(""))
+    m.at("ann").close()
+    with contextlib.closing(m.raw(m.wait_master().imap)) as backend:
+        backend.line()
+        assert backend.cmd(f"LOGIN ann {PASSWORD}")[1].startswith("NO")
+
+
+def settings(path):
+    """The lines of a plan or a configuration, without comments."""
+    return {line for line in path.read_text().splitlines() if line and not line.startswith("#")}
+
+
+def rules_and_secrets(folder):
+    """Of a setup directory. The rules are the plan and the configurations of Roost."""
+    configurations = (path for role in ("admin", "mupdate", "backend-*", "login", "frontend") for path in folder.glob(f"hosts/*/{role}.conf"))
+    secrets = (path for pattern in ("ca.*", "private/*.key", "passwords/*") for path in folder.glob(pattern))
+    rules = {path.relative_to(folder): settings(path) for path in [folder / "plan", *configurations]}
+    return rules | {path.relative_to(folder): path.read_bytes() for path in secrets}
+
+
+@SINCE_0_5_0
+def test_setup_keeps_the_sites_rules_and_adds_none(stored):
+    m, shown = stored
+    folder = m.path / "setup"
+    before = rules_and_secrets(folder)
+    assert {"logins strict", "backends restricted"} <= settings(folder / "plan")
+    m.setup()
+    assert rules_and_secrets(folder) == before
+
+    def keys(path):
+        return {line.partition(":")[0] for line in settings(folder / "hosts" / path)}
+    old_keys = [keys(f"b.test/{name}.conf") for name in ("frontend", "login", "backend-backenda2")]
+    old_keys[2].remove("backup_url")  # only two hosts keep backups
+    m.setup("--server", "backenda=c.test", "--frontend", "c.test")
+    assert [keys(f"c.test/{name}.conf") for name in ("frontend", "login", "backend-backenda3")] == old_keys
+
+
+def machine_that_is_behind(m):
+    if not can_have_machines():
+        pytest.skip("this test needs a mount namespace")
+    connect(m).close()
+    return Machine(m, m.path / "setup-behind")
+
+
+@SINCE_0_5_0
+def test_a_host_takes_the_sealed_plan_and_publishes_the_next(stored):
+    m, shown = stored
+    machine, released = machine_that_is_behind(m.start()), revision(m.path / "setup")
+    assert f"took revision {released['serial']} " in machine.roost("host", "serve", "--before-start")
+    assert revision(machine.setup) == released
+    assert "spf-include example.net" in settings(machine.setup / "plan")
+    listed = machine.roost("host", "list", "--json").json()
+    assert ([host["name"] for host in listed["hosts"]], listed["revision"]) == (["a.test", "b.test"], released["serial"])
+
+    machine.roost("setup")
+    assert rules_and_secrets(machine.setup) == rules_and_secrets(m.path / "setup")
+    assert revision(machine.setup)["history"][1:] == released["history"]
+    with contextlib.closing(connect(m)) as registry:
+        assert registry.get("site/hosts")["serial"] == released["serial"] + 1
+
+
+def queue_files(m, shown):
+    """The content of the lost host's messages, by id."""
+    return {queue_id: (m.path / "queue" / place / queue_id).read_bytes() for place, queue_id in shown["queue"].items()}
+
+
+def copying_host(m, name):
+    m.companions.append(host := CopyingHost(m, name))
+    return host
+
+
+def await_takeover(host, files):
+    wait_for(lambda: host.files().keys() == files.keys(), "the takeover", 60)
+    assert {queue_id: path.read_bytes() for queue_id, path in host.files().items()} == files
+
+
+@SINCE_0_5_0
+def test_queue_copies_are_taken_over_and_their_owner_yields(stored):
+    m, shown = stored
+    active, deferred, held = (shown["queue"][place] for place in ("active", "deferred/A", "hold"))
+    lost, survivor = copying_host(m, "lost"), copying_host(m, "survivor")
+    lost.stop()
+    shutil.rmtree(lost.dir / "roost")
+    shutil.copytree(m.path / "queue", lost.dir, dirs_exist_ok=True)
+    m.frontend_keys["queue_socket"] = survivor.queue.socket
+    m.start()
+    await_takeover(survivor, queue_files(m, shown))
+    assert survivor.places() == {active: "incoming", deferred: "incoming", held: "hold"}
+    listed = m.tool("queue", "list", "--to", "pat@example.net")
+    assert all(queue_id in listed for queue_id in (active, deferred, held)) and "done@example.net" not in listed
+    lost.boot()
+    wait_for(lambda: not lost.files(), "the former owner has removed its files")
+
+
+@SINCE_0_5_0
+def test_an_import_continues_by_the_users_switch(stored):
+    m, shown = stored
+    with contextlib.closing(Imports(m.start())) as imports:
+        imports.adopt_state(shown["source_url"])
+        for user in NAMES:
+            with m.client(user) as c:
+                c.mail.append(mail("own"))
+        assert imports.messages(UNSWITCHED) == {1: r"a \Seen", 5: "c", 1000006: "own"}
+        assert imports.messages(SWITCHED) == {1: r"a \Seen", 5: "c", 1000006: "own"}
+
+        del imports.inbox.bodies[5]
+        imports.inbox.bodies[6], imports.inbox.flags[1] = mail("late"), r"\Flagged"
+        for user in NAMES:
+            assert "1 copied" in imports.run(user)
+        assert imports.messages(UNSWITCHED) == {1: r"a \Flagged", 1000006: "own", 1000007: "late"}
+        assert imports.messages(SWITCHED) == {1: r"a \Seen", 5: "c", 1000006: "own", 1000007: "late"}
+
+
+@SINCE_0_5_0
+def test_a_restore_brings_back_factors_switches_and_queue_copies(stored, tmp_path):
+    m, shown = stored
+    files = queue_files(m, shown)
+    lose_and_restore_host(m, shown, tmp_path)
+    wait_for_wall(m)
+    assert_each_second_factor_logs_in(m, shown["factors"])
+    with contextlib.closing(connect(m)) as registry:
+        assert [registry.account(user).get("switched", False) for user in (SWITCHED, UNSWITCHED)] == [True, False]
+    survivor = copying_host(m, "survivor")
+    await_takeover(survivor, files)
+    assert set(survivor.places().values()) == {"hold"}

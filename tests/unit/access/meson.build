@@ -2,6 +2,7 @@ unit_tests = {
   'auth': ['auth'],
   'backup_round': ['accounts', 'registry'],
   'copy_age': ['registry'],
+  'crash_records': ['accounts', 'registry'],
   'grants': ['store', 'index', 'grants'],
   'groups_cache': ['imap', 'groups'],
   'address_gate': ['login'],

@@ -12,6 +12,7 @@ unit_tests = {
   'process': ['base'],
   'resources': ['base'],
   'services': ['base'],
+  'suspect': ['base'],
   'thread': ['base'],
   'typed_files': ['base'],
 }

@@ -1,0 +1,247 @@
+"""The order, the seal and the turn of a site's shared plan, and the checks before a host leaves.
+
+The machines lack the addresses of the plan's hosts, so setup publishes and fetches revisions there, but installs nothing.
+tests/site/test_hosts.py has real hosts."""
+import base64
+import concurrent.futures
+import contextlib
+import hashlib
+import json
+import re
+import shutil
+import time
+import types
+
+import pytest
+
+import schedule
+from hosts import add_address, edit, own_network
+from machines import Machine, answering
+from registry import connect
+from roost import Murder, wait_for
+
+pytestmark = pytest.mark.skipif(not schedule.IS_ACTIVE, reason="the services work in rounds of ten seconds")
+
+FIRST, SECOND = "192.0.2.2", "192.0.2.3"
+MUPDATE_PORT = 3905
+
+
+@pytest.fixture
+def site():
+    with own_network(), Murder(backends={"backenda": ["backenda1", "backenda2"]}) as m:
+        add_address("192.0.2.1")  # the hosts' addresses then lead to loopback too
+        m.add_frontend({"member": "front1"})
+        first, second = Machine("first.test"), Machine("second.test")
+        for machine in first, second:
+            shutil.copy(m.config, machine.etc / "admin.conf")
+            (machine.etc / "frontend.conf").touch()
+        first.roost("setup", "--dir", "/etc/roost/setup", "--files-only", "--domain", "example.org", "--host", FIRST, "--add-host", SECOND)
+        first.roost("setup")
+        shutil.copytree(first.etc / "setup", second.etc / "setup")
+        with contextlib.closing(connect(m)) as registry:
+            yield types.SimpleNamespace(m=m, first=first, second=second, registry=registry)
+
+
+def change(machine, word, *options, **more):
+    return machine.roost("setup", "--spf-include", f"{word}.example.net", *options, **more)
+
+
+def changes(machine, file="plan"):
+    return re.findall(r"(?m)^spf-include (\w+)", (machine.etc / "setup" / file).read_text())
+
+
+def revision(machine):
+    return json.loads((machine.etc / "setup/.revision").read_text())
+
+
+def boot(machine):
+    """Returns the units that it has stopped."""
+    machine.roost("host", "serve", "--before-start")
+    return [call.removeprefix("stop ") for call in machine.systemctl_calls() if call.startswith("stop ")]
+
+
+def give_key(machine, host):
+    """The machine then finds itself in the plan."""
+    key = (machine.etc / f"setup/private/{host}.key").read_bytes()
+    (machine.etc / ".setup/key.pem").write_bytes(hashlib.sha256(key).digest())
+
+
+@contextlib.contextmanager
+def without_directory(machine):
+    away = (machine.etc / "admin.conf").rename(machine.root / "admin.conf")
+    yield
+    away.rename(machine.etc / "admin.conf")
+
+
+def sealed(content):
+    return {"sealed": base64.b64encode(content).decode()}
+
+
+def wait_for_repair(site, wrong):
+    site.registry.put("site/plan", wrong)
+    wait_for(lambda: site.registry.get("site/plan") not in (wrong, None), "the plan is stored again", 60)
+
+
+def test_a_change_builds_on_the_newest_revision_and_no_host_goes_back(site):
+    change(site.first, "one")
+    old = site.registry.get("site/plan")
+    change(site.second, "two")
+    boot(site.first)
+    assert changes(site.first) == changes(site.second) == ["one", "two"]
+    site.registry.put("site/plan", old)
+    boot(site.first)
+    assert changes(site.first) == ["one", "two"]
+    change(site.first, "three")
+    boot(site.second)
+    assert changes(site.second) == ["one", "two", "three"]
+
+
+def test_only_a_revision_with_the_seal_is_taken(site):
+    boot(site.second)
+    before = revision(site.second)
+    change(site.first, "one")
+    genuine = base64.b64decode(site.registry.get("site/plan")["sealed"])
+    assert (site.first.etc / "setup/passwords/admin").read_bytes().strip() not in genuine
+    for content in genuine[:-1] + bytes([genuine[-1] ^ 1]), json.dumps(revision(site.first)).encode():
+        site.registry.put("site/plan", sealed(content))
+        boot(site.second)
+        assert revision(site.second) == before
+    site.registry.put("site/plan", sealed(genuine))
+    boot(site.second)
+    assert changes(site.second) == ["one"]
+
+
+def test_a_host_with_another_key_does_not_replace_the_plan(site):
+    stored = site.registry.get("site/plan")
+    (site.second.etc / "setup/private/plan.key").write_text("ab" * 32 + "\n")
+    assert "lacks the key" in change(site.second, "one", status=1)
+    assert site.registry.get("site/plan") == stored
+
+
+def test_the_service_repairs_an_old_altered_or_lost_plan(site):
+    old = site.registry.get("site/plan")
+    change(site.first, "one")
+    with site.first.service("host", "serve"):
+        for wrong in old, sealed(b"altered"), None:
+            wait_for_repair(site, wrong)
+    boot(site.second)
+    assert changes(site.second) == ["one"]
+
+
+def test_a_revision_that_arrives_during_a_change_is_not_overwritten(site):
+    old = site.registry.get("site/plan")
+    change(site.first, "one")
+    newer = site.registry.get("site/plan")
+    site.registry.put("site/plan", old)
+    with concurrent.futures.ThreadPoolExecutor() as pool, schedule.faults("blocked,command:setup*/main,rename*:*last-run*"):
+        late = pool.submit(change, site.second, "two", status=1)
+        wait_for(lambda: changes(site.second), "the change is about to be published")
+        site.registry.put("site/plan", newer)
+    assert "first.test has changed the plan meanwhile" in late.result()
+    assert site.registry.get("site/plan") == newer
+
+
+@pytest.mark.parametrize("winner_stores_first", [True, False])
+def test_both_hosts_choose_the_same_of_two_revisions_with_one_serial(site, winner_stores_first):
+    for machine, word in (site.first, "one"), (site.second, "two"):
+        with without_directory(machine):
+            change(machine, word)
+    loser, winner = sorted([site.first, site.second], key=lambda machine: revision(machine)["history"][0])
+    lost, won = changes(loser), revision(winner)
+    for machine in (winner, loser) if winner_stores_first else (loser, winner):
+        with machine.service("host", "serve"):
+            wait_for(lambda: "error" in machine.log.read_text(), "a round has ended")  # the machine is not among the hosts
+    boot(loser)
+    assert revision(loser) == revision(winner) == won
+    assert changes(loser, "plan.old") == lost
+    assert "whose version has won" in loser.roost("setup", status=1)
+
+
+def test_an_unpublished_edit_is_kept_or_saved(site):
+    edit(site.second.etc / "setup/plan", "alerts postmaster\n", "alerts postmaster\nspf-include edited.example.net\n")
+    site.first.roost("setup")
+    boot(site.second)
+    assert changes(site.second) == ["edited"]
+    change(site.first, "one")
+    boot(site.second)
+    assert (changes(site.second), changes(site.second, "plan.old")) == (["one"], ["edited"])
+
+
+def test_the_survivors_plan_outranks_its_partners_and_that_one_yields(site):
+    give_key(site.first, FIRST)
+    give_key(site.second, SECOND)
+    (site.first.etc / "mupdate.conf").touch()
+    with without_directory(site.first):
+        for word in "one", "two", "three":
+            change(site.first, word)
+    with answering(FIRST):
+        assert "still answers" in site.second.roost("host", "alone", status=1)
+    assert "run `roost host alone` first" in site.second.roost("host", "remove", FIRST, status=1)
+    site.second.roost("host", "alone")
+    assert {"roost-frontend", "roost-mupdate"} <= set(boot(site.first))
+    assert revision(site.first) == revision(site.second)
+
+
+@pytest.mark.parametrize("age_s, answers, is_free", [(0, False, False), (60, True, False), (60, False, True), (1000, True, True)])
+def test_a_command_waits_for_the_turn_unless_that_is_abandoned(site, age_s, answers, is_free):
+    turn = {"host": SECOND, "since": int(time.time()) - age_s}
+    site.registry.put("site/restart", turn)
+    with answering(SECOND) if answers else contextlib.nullcontext():
+        change(site.first, "one", "--wait", 2, status=0 if is_free else 1)
+    assert (changes(site.first), site.registry.get("site/restart")) == ((["one"], None) if is_free else ([], turn))
+
+
+def test_the_service_waits_for_the_turn_too(site):
+    serial, turn = revision(site.first)["serial"], {"host": SECOND, "since": int(time.time())}
+    site.registry.put("site/restart", turn)
+    (site.first.etc / "setup/private/renewed.pem").write_text("a certificate")
+    with answering(SECOND), site.first.service("host", "serve"):
+        for _ in range(2):  # each repair shows that a round has begun
+            wait_for_repair(site, None)
+        assert (revision(site.first)["serial"], site.registry.get("site/restart")) == (serial, turn)
+        site.registry.put("site/restart", None)
+        wait_for(lambda: "private/renewed.pem" in revision(site.first)["files"], "the service publishes the file")
+
+
+def test_a_replaced_machine_stops_and_cannot_change_the_plan(site):
+    give_key(site.first, FIRST)
+    give_key(site.second, SECOND)
+    assert boot(site.second) == []
+    with answering(SECOND):
+        assert "is running" in site.first.roost("host", "replace", SECOND, status=1)
+    site.first.roost("host", "replace", SECOND)
+    assert {"roost-frontend", "roost-mupdate", "roost-copies"} <= set(boot(site.second))
+    assert "was removed from the site or replaced" in change(site.second, "one", status=1)
+    assert boot(site.first) == []
+
+
+@pytest.mark.parametrize("own, other, code, pauses", [(SECOND, FIRST, 200, False), (SECOND, FIRST, 403, True), (FIRST, SECOND, 200, True)],
+                         ids=["admitted", "refused", "partner has a directory"])
+def test_a_machine_without_its_directory_pauses_if_the_site_has_continued_without_it(site, own, other, code, pauses):
+    give_key(site.first, own)
+    shutil.rmtree(site.first.etc / "setup/hosts")  # its admin.conf is tried too
+    with without_directory(site.first):
+        assert boot(site.first) == []
+        with answering(other, code), answering(other, port=MUPDATE_PORT):
+            assert ("roost-frontend" in boot(site.first)) == pauses
+
+
+def test_a_host_leaves_only_if_the_others_have_its_mail_and_a_frontend(site):
+    give_key(site.first, FIRST)
+    assert "no other host has a running frontend" in site.first.roost("host", "maintenance", FIRST, status=1)
+    assert "is this host" in site.first.roost("host", "remove", FIRST, status=1)
+    first, second = site.m.members.values()
+    if site.m.wait_master() is first:
+        site.m.roost("failover", "backenda")
+    site.m.kill_replica(second, first)
+    for action in "maintenance", "remove":
+        assert "may have its only mail" in site.first.roost("host", action, SECOND, status=1)
+
+
+def test_only_one_host_is_in_maintenance(site):
+    assert "does not follow the plan yet" in site.first.roost("host", "maintenance", SECOND, status=1)
+    host = revision(site.first)["summary"]["hosts"][1]
+    site.registry.put(f"host/{host['id']}", {"key": host["key"]})
+    site.first.roost("host", "maintenance", SECOND)
+    for words in ("maintenance", FIRST), ("add", "192.0.2.4"):
+        assert f"{SECOND} is in maintenance" in site.second.roost("host", *words, status=1)

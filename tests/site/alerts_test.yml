@@ -34,7 +34,7 @@ tests:
           - exp_labels: {job: roost, instance: a, severity: critical}
             exp_annotations:
               summary: a does not answer
-              description: "Check the host, and `systemctl status 'roost*'` on it."
+              description: "Check the host, and `systemctl status 'roost*'` on it. Silence this alert during `roost host maintenance`."
 
   - name: recurring failures raise an alert, but one failover or a few requests do not
     interval: 1m

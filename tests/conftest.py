@@ -34,6 +34,8 @@ os.environ["ROOST_CORES"] = "2"
 os.environ["ROOST_CHEAP_HASHES"] = "1"
 # The children of sandboxed daemons also run under the scheduler, and count for the coverage.
 os.environ.update(scratch.open_to_sandboxes("/dev/shm/scheduler", os.environ.get("TEST_COVERAGE_DIR", "")))
+if not schedule.IS_ACTIVE:
+    os.environ["PATH"] += f":{builds.SERVERS}"
 # By default, Python searches for reference cycles after every 700 new objects, which is a sixth of the time for collecting the tests.
 gc.set_threshold(50_000)
 

@@ -5,6 +5,7 @@ import subprocess
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
+SERVERS = ROOT / "build/servers/bin"  # tests/install-servers
 COVERAGE_FILES = ROOT / "tests/coverage"
 # The blocks keep their order, so that an address belongs to the last block that begins before it.
 COVERAGE_FLAGS = (f"-fsanitize-coverage=inline-bool-flag,pc-table,no-prune -fsanitize-coverage-ignorelist={COVERAGE_FILES}/ignored "

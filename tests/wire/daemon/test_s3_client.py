@@ -74,7 +74,10 @@ def s3():
         yield server
 
 
-@pytest.fixture(scope="module", params=[S3Server, seaweed.Seaweed] if seaweed.available() else [S3Server])
+SEAWEED = pytest.param(seaweed.Seaweed, marks=[pytest.mark.real_time, pytest.mark.skipif(not seaweed.available(), reason="SeaweedFS is not installed")])
+
+
+@pytest.fixture(scope="module", params=[S3Server, SEAWEED])
 def any_server(request):
     with request.param() as server:
         yield server

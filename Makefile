@@ -3,8 +3,9 @@
 # make install  install below PREFIX (/usr/local) in DESTDIR; make uninstall removes that
 # make deb      build the Debian package in build/deb
 # make test     install what is missing, build, test every feature within 5 minutes; make check does the same
-# make test-all: all PARTS that `tests/run --help` lists, except threads
+# make test-all: all PARTS that `tests/run --help` lists, except threads and site
 # make test-site: as root, tests with real hosts and large programs (tests/site)
+# make release-check: as root, every test, in PARTS; it continues after an interruption. make release-table prints its results
 # make lint     install what is missing, run the linters
 # make format   lay the C sources out as .clang-format says
 # make threads  daemons with the thread sanitizer
@@ -23,7 +24,7 @@ PARTS ?= all
 PYTEST = /usr/bin/python3 -m pytest
 
 .NOTPARALLEL:
-.PHONY: all deps deps-build deps-test configure-tests run install uninstall deb test test-all check test-site threads simulate explore fuzz lint format torture unnoticed year bench bench-all clean
+.PHONY: all deps deps-build deps-test deps-site configure-tests run install uninstall deb test test-all check test-site release-check release-table threads simulate explore fuzz lint format torture unnoticed year bench bench-all clean
 
 # One build serves users and tests. A newer compiler's warnings must not stop it; CI makes them errors. -g1 is enough for stack traces.
 SETUP = CFLAGS="-g1 $$CFLAGS" meson setup build -Dwerror=false $(MESON_FLAGS)
@@ -50,6 +51,10 @@ deps-build:
 deps-test:
 	@packaging/install-deps build test
 
+deps-site: deps
+	@packaging/install-deps site
+	@tests/install-servers
+
 run: all
 	@build/roost murder --separate --dir $(RUN_DIR)
 
@@ -75,9 +80,14 @@ check: test
 test-all: deps configure-tests
 	@tests/run $(PARTS)
 
-test-site: deps configure-tests deb
-	@packaging/install-deps site
-	@ROOST_DEB=$$(echo $(CURDIR)/build/deb/roost_*.deb) $(PYTEST) -q -p no:cacheprovider tests/site
+test-site: deps-site configure-tests
+	@tests/run site
+
+release-check: deps-site configure-tests
+	@tests/release-check $(filter-out all,$(PARTS))
+
+release-table:
+	@tests/release-check --table
 
 threads: deps
 	@tests/run threaded-programs threads

@@ -13,6 +13,7 @@ import subprocess
 import sys
 import threading
 import time
+import typing
 from pathlib import Path
 
 from builds import COVERAGE, OPTIMIZED, ROOT
@@ -22,6 +23,9 @@ CORES = len(os.sched_getaffinity(0))
 LOGS = OPTIMIZED.path / "logs"
 WAITERS_PER_CORE = 3  # tests in real time wait more than they work; scheduled ones never wait
 BATCH_LIMIT_S = 1500
+LARGE_LIMIT_S = 3600
+NOTHING_SELECTED = 5  # pytest's exit code
+PASSED_C_TEST = re.compile(r"^.* OK +[\d.]+s\n", re.M)
 BATCH_MARKS = ("real_time", "disk", "optimized")  # the tests of a batch agree in these
 
 
@@ -46,6 +50,20 @@ class Outcome:
         return {"passed": self.passed, "failed": self.failed, "skipped": len(self.skips), "known faults": len(self.known_faults)}
 
 
+def exit_outcome(code, output):
+    return Outcome(passed=int(code == 0), failed=int(code != 0))
+
+
+@dataclasses.dataclass
+class Job:
+    """A command that runs tests. The release check stores the outcome of each job."""
+    name: str
+    command: list
+    uses: list  # patterns of the files that it tests with. digests.py adds the product, and the files that these use
+    outcome_of: typing.Callable = exit_outcome  # takes the exit code and the output
+    is_scheduled: bool = False
+
+
 @dataclasses.dataclass
 class Batch:
     """Files that share a pytest process, and so the fixtures of a session."""
@@ -64,11 +82,16 @@ class Batch:
 
 
 def candidates(folders, selection):
-    """Collecting is slow, so the files that lack a mark are left out if SELECTION is only that mark."""
-    paths = [ROOT / "tests" / folder for folder in folders.split()]
-    if not selection.isidentifier():
-        return paths
-    return [file for path in paths for file in sorted(path.rglob("test_*.py")) if f"mark.{selection}".encode() in file.read_bytes()]
+    """The names of the test files in FOLDERS. Collecting is slow, so the files that lack a mark are left out if SELECTION is only that mark."""
+    files = [file for folder in folders.split() for file in sorted((ROOT / "tests" / folder).rglob("test_*.py"))]
+    if selection.isidentifier():
+        files = [file for file in files if f"mark.{selection}".encode() in file.read_bytes()]
+    return [str(file.relative_to(ROOT)) for file in files]
+
+
+def with_limit(seconds):
+    """The beginning of a command. At this signal, pytest reports where it hangs."""
+    return ["timeout", "--signal=ABRT", "--kill-after=10", str(seconds)]
 
 
 def make_batches(tests, max_files, depth=None):
@@ -121,16 +144,16 @@ def failure_report(output):
 
 
 class Runner:
-    def __init__(self, memory):
+    def __init__(self, memory, logs=LOGS):
         """MEMORY is the directory for the files of tests that are not about disks."""
-        self.memory, self.part = memory, ""
+        self.memory, self.logs, self.part = memory, logs, ""
         self.totals, self.failures = Outcome(), []
         self.lock, self.running, self.is_stopped = threading.RLock(), set(), False
-        LOGS.mkdir(parents=True, exist_ok=True)
+        logs.mkdir(parents=True, exist_ok=True)
 
     def execute(self, name, command, **variables):
-        """The exit code and the output, which is also kept in LOGS."""
-        log = LOGS / f"{self.part}.{name}.log"
+        """The exit code and the output, which is also kept in the logs."""
+        log = self.logs / f"{self.part}.{name}.log"
         with self.lock:
             if self.is_stopped:
                 raise StepFailed
@@ -154,7 +177,7 @@ class Runner:
             self.totals.add(outcome)
             if outcome.failed:
                 self.failures += re.findall(r"^(?:FAILED|ERROR) tests/.*", output, re.M) or [f"FAILED {self.part}: {name}"]
-                print(f"FAILED: {name}\n{failure_report(output)}")
+                print(f"FAILED: {name}\n{failure_report(PASSED_C_TEST.sub('', output))}")
 
     def step(self, name, command, **variables):
         """The output of a command that must succeed."""
@@ -168,54 +191,79 @@ class Runner:
         for command in build.commands(*targets):
             self.step(build.name, command)
 
-    def c_tests(self, build, *selection):
-        code, output = self.execute("c-tests", ["meson", "test", "-C", build.path, "--no-rebuild", "--print-errorlogs", f"--num-processes={CORES}",
-                                                *selection], TMPDIR=self.memory)
-        outcome = meson_outcome(code, output)
-        with self.lock:
-            self.record(f"C tests of {build.name}", re.sub(r"(?m)^.* OK +[\d.]+s\n", "", output), outcome)
-            print(f"  C tests: {outcome.passed} passed, {outcome.failed} failed")
+    def run_job(self, job, prefix=(), lanes=1, **variables):
+        """Returns the outcome. PREFIX precedes the command, and chooses its lane and its time limit. LANES is the number of concurrent jobs."""
+        code, output = self.execute(job.name, [*prefix, *job.command], **variables)
+        outcome = job.outcome_of(code, output)
+        self.record(job.name, output, outcome)
+        return outcome
 
-    def python_tests(self, build, folders, selection="", real_time=False, max_files=8, depth=None, waiters=CORES * WAITERS_PER_CORE):
-        """Runs the tests of FOLDERS that have the marks SELECTION: first those under the scheduler, and then those in real time."""
-        listing = LOGS / f"{self.part}.json"
-        self.step("collect", [*PYTEST, "-q", "--collect-only", f"--list-marks={listing}", "-m", selection, *candidates(folders, selection)],
-                  ROOST=str(build.executable))
-        batches = make_batches(json.loads(listing.read_text()), max_files, depth)
+    def c_tests(self, build, folders, *selection):
+        """FOLDERS have the sources of the tests that meson selects."""
+        command = ["meson", "test", "-C", build.path, "--no-rebuild", "--print-errorlogs", f"--num-processes={CORES}", *selection]
+        outcome = self.run_job(Job("c-tests", command, [f"tests/{folder}/*" for folder in folders.split()], meson_outcome), TMPDIR=self.memory)
+        print(f"  C tests: {outcome.passed} passed, {outcome.failed} failed")
+
+    def has_scheduler(self):
+        """Its absence counts as a skipped test."""
+        if reason := why_unavailable():
+            self.record("scheduler", "", Outcome(skips=[f"the tests run in real time, without the scheduler's faults: {reason}"]))
+        return not reason
+
+    def files_of(self, folders, selection):
+        return candidates(folders, selection)
+
+    def collect(self, build, files, selection):
+        """Pairs of a file and marks. A file that skips itself while it is imported is in no batch, so it is counted here."""
+        listing = self.logs / f"{self.part}.json"
+        code, output = self.execute("collect", [*PYTEST, "-q", "-rEs", "--collect-only", f"--list-marks={listing}", "-m", selection, *files],
+                                    ROOST=str(build.executable))
+        has_failed = code not in (0, NOTHING_SELECTED)
+        self.record("collect", output, Outcome(failed=int(has_failed), skips=pytest_skips(output)))
+        if has_failed:
+            raise StepFailed
+        return json.loads(listing.read_text())
+
+    def python_tests(self, build, folders, selection="", real_time=False, max_files=8, depth=None, waiters=CORES * WAITERS_PER_CORE, is_large=False):
+        """Runs the tests of FOLDERS that have the marks SELECTION: first those under the scheduler, and then those in real time.
+        Large tests get more time, and keep their files on the disk."""
+        files = self.files_of(folders, selection)
+        if not files:
+            return
+        batches = make_batches(self.collect(build, files, selection), max_files, depth)
         scheduled = [] if real_time else [batch for batch in batches if batch.can_be_scheduled()]
-        if scheduled and (reason := why_unavailable()):
-            print(f"  The tests run in real time, without the scheduler's faults: {reason}")
+        if scheduled and not self.has_scheduler():
             scheduled = []
         lanes = [["tests/schedule", "--slot", str(slot), "--"] for slot in range(CORES)]
-        self.run_batches(scheduled, lanes, build, selection)
-        self.run_batches([batch for batch in batches if batch not in scheduled], [PYTEST] * waiters, build, selection)
+        self.run_batches(scheduled, lanes, build, selection, is_large)
+        self.run_batches([batch for batch in batches if batch not in scheduled], [PYTEST] * waiters, build, selection, is_large)
 
-    def run_batches(self, batches, lanes, build, selection):
+    def run_batches(self, batches, lanes, build, selection, is_large):
         """Each of the LANES is a command that runs one batch at a time."""
         waiting = queue.SimpleQueue()
         for batch in itertools.chain(batches, [None] * len(lanes)):
             waiting.put(batch)
 
+        def run_batch(batch, command):
+            began = time.monotonic()
+            executable = (OPTIMIZED if build is COVERAGE and "optimized" in batch.marks else build).executable
+            place = {} if is_large or "disk" in batch.marks else {"TMPDIR": self.memory}
+            prefix = [*with_limit(LARGE_LIMIT_S if is_large else BATCH_LIMIT_S), *command]
+            job = Job(batch.name(), batch.arguments(selection), batch.files, pytest_outcome, is_scheduled=command is not PYTEST)
+            outcome = self.run_job(job, prefix, min(len(lanes), len(batches)), ROOST=str(executable), **place)
+            more = f" and {len(batch.files) - 1} more" if batch.files[1:] else ""
+            with self.lock:
+                print(f"  {batch.files[0]}{more}:", *(f"{n} {word}," for word, n in outcome.counts().items() if n), f"{time.monotonic() - began:.0f} s")
+
         def run_lane(command):
             for batch in iter(waiting.get, None):
-                self.run_batch(batch, command, OPTIMIZED if build is COVERAGE and "optimized" in batch.marks else build, selection)
+                run_batch(batch, command)
         with concurrent.futures.ThreadPoolExecutor(len(lanes)) as pool:
             list(pool.map(run_lane, lanes))
 
-    def run_batch(self, batch, command, build, selection):
-        began = time.monotonic()
-        limit = ["timeout", "--signal=ABRT", "--kill-after=10", str(BATCH_LIMIT_S)]  # at this signal, pytest reports where it hangs
-        place = {} if "disk" in batch.marks else {"TMPDIR": self.memory}
-        code, output = self.execute(batch.name(), [*limit, *command, *batch.arguments(selection)], ROOST=str(build.executable), **place)
-        outcome = pytest_outcome(code, output)
-        with self.lock:
-            self.record(batch.name(), output, outcome)
-            more = f" and {len(batch.files) - 1} more" if batch.files[1:] else ""
-            print(f"  {batch.files[0]}{more}:", *(f"{n} {word}," for word, n in outcome.counts().items() if n), f"{time.monotonic() - began:.0f} s")
-
     def run_part(self, name, function):
         self.part, began = name, time.monotonic()
-        for log in LOGS.glob(f"{name}.*"):
+        for log in self.logs.glob(f"{name}.*"):
             log.unlink()
         print(f"{name}: {function.__doc__}")
         with contextlib.suppress(StepFailed):

@@ -9,7 +9,7 @@ import pytest
 
 from builds import ROOT
 from project import fail_on, read, tracked
-from runner import Outcome, pytest_outcome
+from runner import Outcome, Runner, pytest_outcome
 from scheduled_run import PYTEST, why_unavailable
 
 HELPERS = """
@@ -56,6 +56,14 @@ def test_a_known_fault_alone_is_no_failure_under_the_scheduler():
     assert len(outcome.known_faults) == 1 and outcome == Outcome(known_faults=outcome.known_faults), done.stdout
 
 
+def test_known_faults_are_listed_once_before_the_totals(tmp_path, capsys):
+    run = Runner(tmp_path, tmp_path)
+    for build in "optimized", "sanitized":
+        run.record(build, "", Outcome(passed=2, known_faults=["test_it: A message is lost."]))
+    run.print_totals()
+    assert capsys.readouterr().out == "known fault: test_it: A message is lost.\nknown faults: 1\n4 passed, 0 failed, 0 skipped\n"
+
+
 @pytest.mark.parametrize("arguments", ["", '("lost")'])
 def test_the_mark_needs_a_sentence(tmp_path, arguments):
     done = run_tests(tmp_path, f"import pytest\n@pytest.mark.known_fault{arguments}\ndef test_it(): assert False\n")
@@ -63,6 +71,6 @@ def test_the_mark_needs_a_sentence(tmp_path, arguments):
 
 
 def test_there_is_no_other_expected_failure():
-    others = re.compile(r"\b(xfail|expectedFailure|should_fail|expected_fail)\b")
+    others = re.compile(r"(?<!\")\b(xfail|expectedFailure|should_fail|expected_fail)\b|(?<=add_marker\(\")xfail")
     names = [name for name in tracked("tests/*") if name.endswith((".py", "meson.build")) and name != "tests/lint/test_known_faults.py"]
     fail_on([f"{name}: use the mark known_fault instead of {found[0]}" for name in names if (found := others.search(read(name)))])

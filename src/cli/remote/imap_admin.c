@@ -147,6 +147,12 @@ struct imap_client *imap_admin_open_as(const struct config *config, const struct
 	if (c == NULL)
 		return NULL;
 	imap_client_act_as(c, user);
+	/* The API's workers log in with their frontend's account, so a backend expects their choice of names. */
+	if (config_switch(config, "domain_admins_keep_names") &&
+	    !imap_client_run(c, BYTES_LIT("ENABLE XUSERNAMES"), NULL, NULL, why)) {
+		imap_client_free(&c);
+		return NULL;
+	}
 	if (!imap_client_run(c, BYTES_LIT("NAMESPACE"), note_personal_namespace, names, why))
 		imap_client_free(&c);
 	return c;

@@ -126,6 +126,8 @@ static void logged_in(struct fe_imap *s, struct bytes tag, struct bytes user)
 	domain_allow_admin(&s->names, login_may_act_as);
 	/* The namespace stays an administrator's, so folders and URLs have the same names with every credential. */
 	s->names.is_domain_admin &= !s->auth.identity.lacks_role;
+	if (config_switch(fe->config, "domain_admins_keep_names"))
+		names_keep_user_names(&s->names);
 	s->auth.own_until_ms = is_himself ? loop_now_ms(s->base.shard->loop) + OWN_LOGIN_MS : 0;
 	(void)atomic_fetch_add(&fe->logins, 1);
 	conn_set_timeout(s->conn, config_number(fe->config, "imap_idle_timeout_s") * 1000);

@@ -3,12 +3,15 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "domain.h"
 #include "fe_imap.h"
 #include "fe_imap_link.h"
 #include "fe_imap_notify.h"
 #include "fe_imap_operation.h"
+#include "log.h"
 #include "outcomes.h"
 #include "peer_link.h"
+#include "policy.h"
 #include "words.h"
 
 #define SEGMENT_MAX (1024 * 1024) /* of what is not passed on as it comes */
@@ -105,7 +108,8 @@ void imap_link_enable(struct imap_link *l)
 	const struct fe_imap *s = l->session;
 	bool is_own_login = loop_now_ms(s->base.shard->loop) < s->auth.own_until_ms;
 	unsigned of_frontends = (l->can_resume ? IMAP_F_RESUME | (is_own_login ? IMAP_F_LOGIN : 0) : 0);
-	unsigned missing = (s->features | of_frontends) & ~l->features;
+	unsigned of_names = l->takes_user_names && s->names.keeps_user_names ? IMAP_F_USER_NAMES : 0;
+	unsigned missing = (s->features | of_frontends | of_names) & ~l->features;
 	struct buffer out = { 0 };
 
 	if (missing == 0) {
@@ -157,6 +161,28 @@ static void free_login(struct imap_link *l)
 	l->login = NULL;
 }
 
+/* Whether the backend would take the session's names for an administrator's, so that `Sent` would be a shared folder.
+ * Cyrus has no XRESUME, and does not know the administrators in the registry. */
+static bool misreads_names(const struct imap_link *l)
+{
+	const struct names *n = &l->session->names;
+
+	if (!n->keeps_user_names || n->is_admin || l->takes_user_names)
+		return false;
+	return auth_is_any_admin(n->config, n->user) || (l->can_resume && domain_is_admin(n->config, n->user));
+}
+
+/* The server is healthy, so the link does not count as failed. */
+static void refuse_backend(struct imap_link *l)
+{
+	struct fe_imap *s = l->session;
+
+	log_event(LOG_WARNING, "frontend.imap.names_unsupported", LOG_U64("conn", s->id), LOG_STR("user", s->user),
+	          LOG_STR("server", l->base.server));
+	fe_imap_bye(s, "[UNAVAILABLE] a server must be upgraded before a domain's administrator can use it");
+	imap_link_drop(l);
+}
+
 static void finish_login(struct imap_link *l)
 {
 	const struct bytes offered = buffer_bytes(&l->login->capabilities);
@@ -168,9 +194,14 @@ static void finish_login(struct imap_link *l)
 		l->does_once |= bytes_equal_nocase(word, BYTES_LIT("XOPERATION"));
 		l->takes_cyrus_ids |= bytes_equal_nocase(word, BYTES_LIT("XCYRUSIDS"));
 		l->takes_cause |= bytes_equal_nocase(word, BYTES_LIT("XCAUSE"));
+		l->takes_user_names |= bytes_equal_nocase(word, BYTES_LIT("XUSERNAMES"));
 		l->can_retract |= bytes_equal_nocase(word, BYTES_LIT("XRETRACT"));
 		l->can_resume |= bytes_equal_nocase(word, BYTES_LIT("XRESUME"));
 		takes_peer |= bytes_equal_nocase(word, BYTES_LIT("XPEER"));
+	}
+	if (misreads_names(l)) {
+		refuse_backend(l);
+		return;
 	}
 	if (takes_peer)
 		tell_peer(l);

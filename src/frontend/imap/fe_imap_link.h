@@ -29,14 +29,15 @@ struct imap_link {
 	bool is_relayed;       /* the response to an operation's command is not collected, but passed on */
 
 	/* fe_imap_resume.c: */
-	bool does_once;       /* it does a command once that is sent twice: fe_imap_once.c */
-	bool takes_cyrus_ids; /* its APPEND knows XCYRUSIDS */
-	bool takes_cause;     /* it knows XCAUSE */
-	bool can_retract;     /* it removes copies on request: fe_imap_retract.h */
-	bool can_resume;      /* the backend gives tickets, and takes them */
-	bool is_resuming;     /* its answer to that is awaited */
-	bool has_news;        /* what comes is the literal of news; */
-	struct buffer ticket; /* the one for when the client has them */
+	bool does_once;        /* it does a command once that is sent twice: fe_imap_once.c */
+	bool takes_cyrus_ids;  /* its APPEND knows XCYRUSIDS */
+	bool takes_cause;      /* it knows XCAUSE */
+	bool takes_user_names; /* it knows XUSERNAMES */
+	bool can_retract;      /* it removes copies on request: fe_imap_retract.h */
+	bool can_resume;       /* the backend gives tickets, and takes them */
+	bool is_resuming;      /* its answer to that is awaited */
+	bool has_news;         /* what comes is the literal of news; */
+	struct buffer ticket;  /* the one for when the client has them */
 
 	/* What goes there. */
 	bool has_literal_plus; /* it takes literals of any size without being asked */

@@ -9,7 +9,7 @@ static const struct {
 	{ "IMAP4rev2", IMAP_F_REV2, 0 },      { "UTF8=ACCEPT", IMAP_F_UTF8, 0 },
 	{ "UIDONLY", IMAP_F_UIDONLY, 0 },     { "XRESUME", IMAP_F_RESUME, 0 },
 	{ "XLOGIN", IMAP_F_LOGIN, 0 },        { "XOWNERSEEN", IMAP_F_OWNER_SEEN, 0 },
-	{ "XSTANDARD", IMAP_F_STANDARD, 0 },
+	{ "XSTANDARD", IMAP_F_STANDARD, 0 },  { "XUSERNAMES", IMAP_F_USER_NAMES, 0 },
 };
 
 unsigned imap_feature_of(struct bytes name)

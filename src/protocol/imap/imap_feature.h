@@ -29,6 +29,7 @@ enum imap_feature {
 	IMAP_F_LOGIN = 1 << 6,      /* of frontends: the user has just logged in himself (XLOGIN) */
 	IMAP_F_OWNER_SEEN = 1 << 7, /* of administrators: \Seen is the owner's, not their own (XOWNERSEEN) */
 	IMAP_F_STANDARD = 1 << 8,   /* of Roost's commands: `cyrus_behaviour` does not apply (XSTANDARD) */
+	IMAP_F_USER_NAMES = 1 << 9, /* of frontends: they have `domain_admins_keep_names` (XUSERNAMES) */
 };
 
 /* The bits of NAME, in any case; 0: not one that is known. What a feature includes is with it: QRESYNC enables

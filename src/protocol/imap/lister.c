@@ -218,7 +218,7 @@ static struct bytes listed_parent(const struct names *n, struct bytes external, 
 {
 	const struct bytes parent = bytes_sub(external, 0, end);
 
-	if (!n->virt || !(n->is_admin || n->is_domain_admin) || bytes_find(parent, '@') == end ||
+	if (!n->virt || !(n->is_admin || names_use_domain_admin_form(n)) || bytes_find(parent, '@') == end ||
 	    bytes_rfind(external, '@') < end)
 		return parent;
 	buffer_clear(scratch);

@@ -139,7 +139,7 @@ static bool personal(const struct names *n, struct bytes external, struct buffer
 {
 	struct bytes rest;
 
-	if (n->is_domain_admin && !remove_own_domain(n, &external, why))
+	if (names_use_domain_admin_form(n) && !remove_own_domain(n, &external, why))
 		return false;
 	if (first_level(n, external, "INBOX", true, &rest)) {
 		names_inbox(n, n->user, to);
@@ -465,7 +465,7 @@ static void to_external(const struct names *n, struct bytes internal, struct buf
 		add_external(n, to, local);
 	}
 	/* Without the domain, the end of such a name would be read as one. */
-	if (n->is_domain_admin && bytes_find(local, '@') < local.n)
+	if (names_use_domain_admin_form(n) && bytes_find(local, '@') < local.n)
 		buffer_add(to, user_name_domain(n->config, n->user));
 	buffer_fini(&inbox);
 	buffer_fini(&encoded);

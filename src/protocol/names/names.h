@@ -31,6 +31,7 @@ struct names_source {
 struct names {
 	bool alt, unix_sep, virt, is_admin;
 	bool is_domain_admin;                   /* see names_allow_domain_admin(); never together with IS_ADMIN */
+	bool keeps_user_names;                  /* see names_keep_user_names() */
 	bool is_utf8;                           /* external names are UTF-8 (RFC 6855, 9051), not modified UTF-7 */
 	bool crosses_domains, omits_own_domain; /* `crossdomains` and `crossdomains_onlyother` */
 	char sep;
@@ -47,6 +48,11 @@ struct names names_of(const struct config *config, struct bytes user, bool is_ad
 /* If N's user is one of `admins` with a domain, give N all rights in the mailboxes of that domain, except deleted ones.
  * As in Cyrus these are then called user/fred/Work and x; the domain may follow. */
 void names_allow_domain_admin(struct names *n);
+/* Apply `domain_admins_keep_names`, after the function above: a domain's administrator keeps the rights, but has the
+ * same names as other users. It changes nothing for anybody else. */
+void names_keep_user_names(struct names *n);
+/* Whether N has the special names of a domain's administrator. */
+bool names_use_domain_admin_form(const struct names *n);
 /* Whether N's user administers the mailbox INTERNAL, which need not exist. */
 bool names_administers(const struct names *n, struct bytes internal);
 /* Whether INBOX is the INBOX of a user whom N's user may rename or delete, or a name that they may give to a user. A

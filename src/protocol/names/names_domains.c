@@ -45,7 +45,7 @@ static struct bytes domain_of_user(const struct names *n)
 
 bool names_cross_domains(const struct names *n)
 {
-	return n->crosses_domains && !n->is_admin && !n->is_domain_admin;
+	return n->crosses_domains && !n->is_admin && !names_use_domain_admin_form(n);
 }
 
 /* Old mailboxes may be stored under a domain that is not in ASCII, which cannot be part of an external name. */

@@ -92,6 +92,17 @@ void names_allow_domain_admin(struct names *n)
 	n->alt = n->alt && !n->is_domain_admin;
 }
 
+void names_keep_user_names(struct names *n)
+{
+	n->keeps_user_names = true;
+	n->alt = !n->is_admin && config_switch(n->config, "altnamespace");
+}
+
+bool names_use_domain_admin_form(const struct names *n)
+{
+	return n->is_domain_admin && !n->keeps_user_names;
+}
+
 static bool manages_owner_of(const struct names *n, struct bytes internal)
 {
 	struct buffer owner = { 0 }, login = { 0 };

@@ -11,7 +11,7 @@ enum cmd_step cmd_enable(struct session *s, struct command *cmd)
 	for (size_t i = 0; i < cmd->c.word_count; i++)
 		features |= imap_feature_of(cmd->c.words[i]);
 	if (!s->identity.is_proxy)
-		features &= ~(unsigned)(IMAP_F_RESUME | IMAP_F_LOGIN);
+		features &= ~(unsigned)(IMAP_F_RESUME | IMAP_F_LOGIN | IMAP_F_USER_NAMES);
 	if (!s->identity.is_admin || s->selected != NULL)
 		features &= ~(unsigned)IMAP_F_OWNER_SEEN;
 	if ((features & ~s->features & IMAP_F_LOGIN) != 0)

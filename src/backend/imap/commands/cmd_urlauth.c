@@ -342,6 +342,8 @@ static bool open_url(struct session *s, struct command *cmd, struct store_view *
 			                                           auth_is_admin(b->cfg, u.user)),
 			                      .budget = (size_t)b->limits->max_message };
 		domain_allow_admin(&reader.user.names, login_may_act_as);
+		if (s->user.names.keeps_user_names)
+			names_keep_user_names(&reader.user.names);
 		reader.user.names.is_utf8 = true;
 		if (!has_token(v, &reader, &u))
 			return false;

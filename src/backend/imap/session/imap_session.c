@@ -169,7 +169,7 @@ void session_capabilities(struct session *s, struct buffer *to)
 		if (imap_is_like_cyrus(b->cfg, s->features))
 			buffer_add_str(to, " XLIST");
 		if (s->identity.is_proxy)
-			buffer_add_str(to, " XCAUSE XCYRUSIDS XOWNERSEEN XRESUME XPEER XRETRACT XJMAP");
+			buffer_add_str(to, " XCAUSE XCYRUSIDS XOWNERSEEN XRESUME XPEER XRETRACT XJMAP XUSERNAMES");
 		if (session_may_replicate(s))
 			buffer_add_str(to, " X-REPLICATION X-SIEVE-MAILBOX");
 		if (b->limits->message_limit > 0)
@@ -195,6 +195,9 @@ void session_logged_in(struct session *s)
 	s->user.is_operator = is_by_operator(b->cfg, &s->identity);
 	domain_allow_admin(&s->user.names, login_may_act_as);
 	s->user.names.is_domain_admin &= !s->identity.lacks_role;
+	/* A frontend routes commands by their names, so its own key decides, and it sends ENABLE XUSERNAMES. */
+	if (!s->identity.is_proxy && config_switch(b->cfg, "domain_admins_keep_names"))
+		names_keep_user_names(&s->user.names);
 	session_enter(s, SESSION_AUTHED);
 	/* Another daemon that acts for itself moves many users' mail, so no user's share limits it. */
 	conn_set_user(s->client.conn, s->identity.is_proxy && session_may_replicate(s) ? NULL : s->identity.user);
@@ -220,6 +223,8 @@ void session_enable(struct session *s, unsigned features)
 	s->features |= features;
 	s->user.uses_owner_seen = (s->features & IMAP_F_OWNER_SEEN) != 0;
 	s->user.names.is_utf8 = (s->features & (IMAP_F_REV2 | IMAP_F_UTF8)) != 0;
+	if ((features & IMAP_F_USER_NAMES) != 0)
+		names_keep_user_names(&s->user.names);
 }
 
 void session_logged_out(struct session *s)

@@ -57,6 +57,8 @@ static bool has_url_moved(struct session *s, const struct command *cmd, struct b
 			names_stored_user(&s->user.names, u.user, &owner);
 			names = mail_names(&b->mail, buffer_bytes(&owner), auth_is_admin(b->cfg, u.user));
 			domain_allow_admin(&names, login_may_act_as);
+			if (s->user.names.keeps_user_names)
+				names_keep_user_names(&names);
 		}
 		names.is_utf8 = true;
 		has = has_name_moved(s, &names, u.mailbox) || holds_user(b, names.user);

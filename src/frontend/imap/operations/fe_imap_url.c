@@ -70,6 +70,8 @@ static struct names names_of_owner(struct fe_imap *s, struct bytes user)
 	names_stored_user(&n, user, &name);
 	n.user = arena_adopt(&s->cmd.arena, &name);
 	domain_allow_admin(&n, login_may_act_as);
+	if (s->names.keeps_user_names)
+		names_keep_user_names(&n);
 	return n;
 }
 

@@ -52,6 +52,7 @@ struct api_call {
 	bool is_retry;            /* an earlier attempt with this Idempotency-Key may have done a part of the work */
 	bool has_awaited_servers; /* they may know of changes that the directory has lost */
 	const char *warning;      /* NULL, or a literal that says why the result of a GET may be out of date */
+	const char *caution;      /* NULL, or a literal that warns about the effect of a change */
 	unsigned error_status;    /* 0, or the status of api_fail() */
 	struct fault error;
 };

@@ -372,8 +372,12 @@ static void store_result(struct api_change *c, json_t *result)
 static void store_warning(struct api_change *c)
 {
 	json_t *lines = api_lines(bytes_of(confirmation_warning()));
+	const char *unconfirmed = json_string_value(json_array_get(lines, 0)), *caution = c->request->call.caution;
 
-	(void)json_object_update_new(c->entry, json_pack("{s:O*}", "warning", json_array_get(lines, 0)));
+	if (unconfirmed != NULL && caution != NULL)
+		(void)json_object_set_new(c->entry, "warning", json_sprintf("%s; %s", unconfirmed, caution));
+	else if (unconfirmed != NULL || caution != NULL)
+		(void)json_object_set_new(c->entry, "warning", json_string(caution != NULL ? caution : unconfirmed));
 	c->request->out.at[API_FIELD_WARNING] = bytes_of(json_get_text(c->entry, "warning"));
 	json_decref(lines);
 }

@@ -1,6 +1,7 @@
 /* backend_assembly.c - lists the core's recurring work and calls, and joins them with those of the wings. */
 #include "backend_assembly.h"
 
+#include "admins_with_mail.h"
 #include <assert.h>
 
 #include "deleted_users_call.h"
@@ -42,6 +43,7 @@ static struct background_job *const core_jobs[] = {
 	&script_watch,     /* finds scripts that cannot run */
 	&new_filters,      /* trains new spam filters */
 	&domain_usage,     /* counts and publishes the usage of domains */
+	&admins_with_mail, /* lists the administrators of domains who have mail */
 	&quota_setter,     /* sets quotas from LDAP and SQL */
 	&site_migration,   /* copies global scripts and metadata to the registry */
 	&registry_journal, /* copies the registry to the journal */

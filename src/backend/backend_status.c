@@ -1,6 +1,7 @@
 /* backend_status.c - the status page and the metrics of a backend. Any thread. */
 #include "backend_private.h"
 
+#include "admins_with_mail.h"
 #include "archive.h"
 #include "attachment_text.h"
 #include "backend_wing.h"
@@ -120,6 +121,7 @@ void backend_status_json(void *arg, struct buffer *to)
 		buffer_add_u8(to, ']');
 		outbox_status_json(b->outbox, to);
 		new_filters_status_json(b, to);
+		admins_with_mail_status_json(to);
 		BACKEND_WINGS_EACH (wing, b, status_json)
 			wing->status_json(b, to);
 		receiver_status_json(b, to);

@@ -68,7 +68,11 @@ static json_t *get_domains(struct api_call *call)
 
 static json_t *get_domain(struct api_call *call)
 {
-	return describe_domain(call, api_text(call, "domain"));
+	json_t *domain = describe_domain(call, api_text(call, "domain"));
+
+	(void)json_object_set_new(domain, "admins_keep_names",
+	                          json_boolean(config_switch(call->config, "domain_admins_keep_names")));
+	return domain;
 }
 
 static const char *any_domain(struct api_call *call, const char *text)
@@ -165,8 +169,14 @@ static json_t *change_domain_admin(struct api_call *call, const char *option)
 
 static json_t *put_domain_admin(struct api_call *call)
 {
-	return route_check_admin_scopes(call, "appointing an administrator") ? change_domain_admin(call, "--add-admin")
-	                                                                     : NULL;
+	json_t *domain;
+
+	if (!route_check_admin_scopes(call, "appointing an administrator"))
+		return NULL;
+	domain = change_domain_admin(call, "--add-admin");
+	if (domain != NULL)
+		call->caution = domain_appointment_warning(call->config);
+	return domain;
 }
 
 static json_t *delete_domain_admin(struct api_call *call)
@@ -178,7 +188,7 @@ static json_t *delete_domain_admin(struct api_call *call)
 #define DOMAIN_TYPE \
 	"{name:string default:boolean quota:integer|null used:integer|null user_quota:integer|null server:string|null " \
 	"state:'active'|'suspended'|'deleting' max_users:integer|null users:integer|null max_aliases:integer|null " \
-	"aliases:integer|null admins:[string] has_postmaster:boolean}"
+	"aliases:integer|null admins:[string] has_postmaster:boolean admins_keep_names?:boolean}"
 #define INPUT_DOMAIN { "domain", .help = "The domain's name.", .resolve = api_domain, .as = API_OPERAND }
 #define INPUTS_OF_DOMAIN \
 	{ "quota", SIZE_TYPE, .help = "The limit for all mail of the domain. " SIZE_HELP ". Null removes it." }, \
@@ -201,7 +211,8 @@ const struct api_route domains_routes[] = {
 	  .result = DOMAIN_TYPE, .status = 201,
 	  .command = "domain create", .handle = post_domain },
 	{ "GET", "/domains/{domain}", "getDomain", "Show a domain",
-	  .description = "Sizes are in bytes. `used`, `users` and `aliases` are known only where they are limited.",
+	  .description = "Sizes are in bytes. `used`, `users` and `aliases` are known only where they are limited. "
+	                 "`admins_keep_names` is this frontend's `domain_admins_keep_names`.",
 	  .scope = "domains", .role = API_DOMAIN_ADMIN,
 	  .inputs = API_INPUTS(INPUT_DOMAIN),
 	  .result = DOMAIN_TYPE,
@@ -235,7 +246,8 @@ const struct api_route domains_routes[] = {
 	  .result = DOMAIN_TYPE,
 	  .command = "domain resume", .handle = post_domain_state },
 	{ "PUT", "/domains/{domain}/admins/{user}", "addDomainAdmin", "Appoint an administrator of a domain",
-	  .description = "A token needs write access in every scope that the administrator gets.",
+	  .description = "A token needs write access in every scope that the administrator gets. "
+	                 "The response has `Roost-Warning` unless all daemons have `domain_admins_keep_names`.",
 	  .scope = "domains",
 	  .inputs = API_INPUTS(INPUT_DOMAIN, INPUT_CONFIRMED_USER),
 	  .result = DOMAIN_TYPE,

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "admins_with_mail.h"
 #include "alloc.h"
 #include "background.h"
 #include "clock.h"
@@ -326,6 +327,7 @@ struct background_job domain_usage = {
 void domains_changed(struct domains *d, size_t partition, const struct store_changes *changes)
 {
 	domain_count_changed(d->count, partition, changes);
+	admins_with_mail_note_commit();
 	if (user_names_have_domains(d->backend->cfg))
 		background_wake(&domain_usage, DOMAIN_COUNT_MS);
 }

@@ -1,5 +1,6 @@
 layer_sources += files(
   'account_stamp.c',
+  'admins_with_mail.c',
   'catch_up.c',
   'change_step.c',
   'change_survey.c',

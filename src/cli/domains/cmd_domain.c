@@ -380,6 +380,14 @@ static void warn_without_postmaster(struct domain_command *c)
 		(void)fprintf(stderr, ADDRESS_POSTMASTER_HINT "\n", arena_str(c->args->arena, c->domain));
 }
 
+static void warn_about_appointment(const struct domain_command *c)
+{
+	const char *warning = domain_appointment_warning(c->config);
+
+	if (warning != NULL)
+		(void)fprintf(stderr, "warning: %s\n", warning);
+}
+
 static bool apply_to_domain(struct domain_command *c, registry_update_fn *fn, struct fault *why)
 {
 	const bool sets_limit = (fn == create_domain || fn == set_domain) && sets_domain_limit(c->args);
@@ -402,6 +410,8 @@ static bool run_on_domain(const struct args *a, registry_update_fn *fn, const ch
 		domain_print_outcome(a->out, c.domain, outcome);
 	if (ok && (fn == create_domain || fn == show_domain))
 		warn_without_postmaster(&c);
+	if (ok && fn == set_domain && args_has(a, "--add-admin"))
+		warn_about_appointment(&c);
 	buffer_fini(&c.server);
 	return ok;
 }

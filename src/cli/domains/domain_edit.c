@@ -1,6 +1,7 @@
 /* domain_edit.c - checks and changes that several commands make. */
 #include "domain_edit.h"
 
+#include "daemon_features.h"
 #include "admin_role.h"
 #include "dkim_keys.h"
 #include "quota_size.h"
@@ -26,6 +27,17 @@ bool domain_listed_admin(struct registry_txn *t, const struct config *config, st
 	account_from_record(id, record, account_r);
 	return account_r->state != ACCOUNT_DELETED &&
 	       domain_is_same(domain_of_user(config, bytes_of(account_r->name)), domain);
+}
+
+const char *domain_appointment_warning(const struct config *config)
+{
+	struct fault ignored;
+
+	if (daemon_features_check(config, NAMING_ADMINS_KEEP_NAMES, "", &ignored))
+		return NULL;
+	return "an administrator's client may save private mail in shared folders, because names such as Sent now "
+	       "mean those. Set `domain_admins_keep_names: yes` on all frontends and backends and `defaultacl: none` on "
+	       "all backends, or appoint a separate account without mail";
 }
 
 bool domain_check_exists(struct registry_txn *t, struct bytes domain, struct fault *why)

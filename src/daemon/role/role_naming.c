@@ -76,10 +76,13 @@ static bool should_switch_strictness(struct registry_txn *t)
 	return site != NULL && is_strict != json_get_flag(site, NAMING_STRICT);
 }
 
-static bool has_published_strictness(struct registry_txn *t)
+static bool has_published_reloadable_keys(struct registry_txn *t)
 {
-	return json_get_flag(registry_peek(t, NAMING_RECORDS, buffer_bytes(&naming.name)), NAMING_STRICT) ==
-	       strict_accounts(naming.role->config);
+	const struct config *config = naming.role->config;
+	const json_t *own = registry_peek(t, NAMING_RECORDS, buffer_bytes(&naming.name));
+
+	return json_get_flag(own, NAMING_STRICT) == strict_accounts(config) &&
+	       json_get_flag(own, NAMING_ADMINS_KEEP_NAMES) == config_switch(config, "domain_admins_keep_names");
 }
 
 static bool publish_rules(void *arg, struct registry_txn *t, struct fault *why)
@@ -99,6 +102,7 @@ static bool publish_rules(void *arg, struct registry_txn *t, struct fault *why)
 	                  (naming.role->class->kind == ROSTER_MEMBER || is_login_process(config)) &&
 	                          config_switch(config, "restrict_backends"));
 	registry_set_flag(own, NAMING_STRICT, strict_accounts(config));
+	registry_set_flag(own, NAMING_ADMINS_KEEP_NAMES, config_switch(config, "domain_admins_keep_names"));
 	if (should_adopt(t))
 		naming_adopt(t, config);
 	if (should_switch_strictness(t))
@@ -151,7 +155,7 @@ static void check_naming(struct runner_job *job)
 	if (naming.role->class->kind == ROSTER_MUPDATE)
 		inherit_rules(naming_of_site(t));
 	else if (!role_is_separated(naming.role)) /* otherwise its login process publishes the rules */
-		needs_update = !naming.is_published || should_adopt(t) || !has_published_strictness(t) ||
+		needs_update = !naming.is_published || should_adopt(t) || !has_published_reloadable_keys(t) ||
 		               should_switch_strictness(t);
 	naming.is_unconfirmed = naming.is_published && awaits_confirmation(t);
 	is_settled = naming.role->class->kind == ROSTER_MUPDATE ||
@@ -206,6 +210,7 @@ void role_naming_json(const struct role *r, struct buffer *to)
 {
 	struct buffer rules = { 0 };
 
+	json_key_bool(to, "domain_admins_keep_names", config_switch(r->config, "domain_admins_keep_names"));
 	if (naming_disagrees(r->config, &rules)) {
 		json_key_string(to, "site_naming", buffer_bytes(&rules));
 		naming_change_json(r->config, to);

@@ -62,6 +62,7 @@ void judge_buckets(struct health *h);
 void judge_missing_accounts(struct health *h);
 void judge_awaited_accounts(struct health *h);
 void judge_naming(struct health *h);
+void judge_domain_admins(struct health *h);
 void judge_registry(struct health *h, struct health_daemon *d);
 /* A sentence about the daemons that delay or ignore accounts, without its period; "" if there are none. */
 const char *judge_account_upgrade(struct health *h);

@@ -254,3 +254,55 @@ void judge_naming(struct health *h)
 		                    g.unknown);
 	health_add(h, (struct health_problem){ HEALTH_WARNING, "naming_differs", "murder", text, advice });
 }
+
+static const char *daemons_that_change_names(struct health *h)
+{
+	const char *list = "";
+
+	HEALTH_EACH (d, h->daemons, h->daemon_count) {
+		if (d->role != HEALTH_MUPDATE && d->page != NULL && !json_get_flag(d->page, "domain_admins_keep_names"))
+			list = health_join(h, list, health_name(h, d));
+	}
+	return list;
+}
+
+static void add_exposed_admins(struct health *h, const char *subject, const char *who, const char *daemons)
+{
+	const char *text = health_say(
+		h, "%s may save private mail in shared folders, because an administrator's Sent means a shared folder",
+		who);
+	const char *advice = health_say(
+		h,
+		"Set defaultacl: none on all backends, and domain_admins_keep_names: yes on %s. Or appoint a separate account "
+		"without mail. Then look for misplaced folders with roost folder list.",
+		daemons);
+
+	health_add(h, (struct health_problem){ HEALTH_WARNING, "admin_mail_exposed", subject, text, advice });
+}
+
+void judge_domain_admins(struct health *h)
+{
+	const char *daemons = daemons_that_change_names(h);
+	int64_t unnamed = 0;
+
+	if (daemons[0] == '\0')
+		return;
+	HEALTH_EACH (d, h->daemons, h->daemon_count) {
+		const json_t *admins = json_object_get(d->page, "domain_admins_with_mail");
+		const json_t *names = json_object_get(admins, "names"), *one;
+		size_t i;
+
+		unnamed += health_number(admins, "count") - (int64_t)json_array_size(names);
+		json_array_foreach (names, i, one) {
+			const char *name = json_string_value(one);
+
+			if (name != NULL)
+				add_exposed_admins(h, name,
+				                   health_say(h, "The domain administrator %s has mail, and", name),
+				                   daemons);
+		}
+	}
+	if (unnamed > 0)
+		add_exposed_admins(h, "murder",
+		                   health_say(h, "Further domain administrators (%lld)", (long long)unnamed), daemons);
+}

@@ -81,11 +81,13 @@ function editSettings(domain, after) {
 	});
 }
 
-function addAdmin({ name }, after) {
+function addAdmin({ name, admins_keep_names: keepsNames }, after) {
+	const warning = !keepsNames && banner("warning", h("p", "Choose a separate account without mail. For an administrator, names such as Sent mean shared folders, "
+		+ "so their client may save private mail there. The settings domain_admins_keep_names: yes and defaultacl: none prevent that."));
 	return change({
 		title: "Add an administrator",
 		text: `An administrator manages the users, aliases and groups of ${name}, and can read their mail.`,
-		fields: userField("User", "user", { domain: name }),
+		fields: [warning, userField("User", "user", { domain: name })],
 		action: "Add",
 		submit: ({ user }) => put(path`/domains/${name}/admins/${qualified(user, { domain: name })}`),
 		done: "The administrator was added.",

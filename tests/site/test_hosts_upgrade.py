@@ -1,4 +1,4 @@
-"""A site of 0.4.0 on three hosts is upgraded, runs setup again, and then loses its first host with mail in the queue."""
+"""A site of 0.4.0 or of the last release on three hosts is upgraded, runs setup again, and then loses its first host with mail in the queue."""
 import contextlib
 import json
 from pathlib import Path
@@ -11,13 +11,15 @@ from packaged import PASSWORD
 from roost import wait_for
 
 pytestmark = pytest.mark.skipif(bool(internet.obstacle()), reason=str(internet.obstacle()))
-RELEASE = "ed245a5d475742a55e821a2836ce9afa35f38c1e"
+RELEASES = {"0.4.0": "ed245a5d475742a55e821a2836ce9afa35f38c1e", "last": released.LAST}
+RULES = "grep -v '^#' /etc/roost/setup/plan"
 
 
-@pytest.fixture(scope="module")
-def site(tmp_path_factory):
+@pytest.fixture(scope="module", params=RELEASES)
+def site(request, tmp_path_factory):
     with contextlib.closing(internet.Site(tmp_path_factory.mktemp("hosts-upgrade"))) as site:
-        program = Path(released.executable(RELEASE))
+        program = Path(released.executable(RELEASES[request.param]))
+        site.release_name = request.param
         site.add_first_host(program)
         site.sh(f"roost setup --domain example.org --user fred; echo '{PASSWORD}' | roost user passwd fred")
         for number, name in (2, "second"), (3, "third"):
@@ -32,10 +34,13 @@ def site(tmp_path_factory):
 
 
 def test_setup_and_its_invitations_share_the_plan(site):
+    rules = site.sh(RULES)
     for host in site.hosts:
         site.install(host)
         host.sh("/usr/share/roost/restart")
     site.set_up_all_hosts()
+    if site.release_name == "last":
+        assert [host.sh(RULES) for host in site.hosts] == [rules] * 3
     assert [host["state"] for host in json.loads(site.hosts["third"].sh("roost host list --json"))["hosts"]] == ["up"] * 3
     assert "invite" not in site.hosts["third"].sh("roost setup --spf-include example.net")
     site.host.until("roost status --check", 240)

@@ -1,29 +1,45 @@
-"""The package is upgraded under load by docs/upgrade.md: from the last release's program, then from itself. The tests build on each other."""
+"""The package is upgraded under load by docs/upgrade.md: from the last release's package, then from itself. The tests build on each other."""
 import os
+from pathlib import Path
 
 import pytest
 
+import released
 from debian_hosts import run
 from packaged import (PASSWORD, UNITS, copy_package, follow, fresh_site, load, main_pid, master_and_replica, package, program_of, repacked, steps,
                       steps_with_one_mupdate_server)
 from roost import ROOT
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can make hosts")
-RELEASE = "ee22aec2"
+BEFORE_SETUP = "ee22aec2"
 
 
 def drop_newer_keys(host):
-    known = run("git", "-C", ROOT, "show", f"{RELEASE}:src/base/config_keys.c") + '"partition-default"'
+    known = run("git", "-C", ROOT, "show", f"{BEFORE_SETUP}:src/base/config_keys.c") + '"partition-default"'
     for path in host.root.glob("etc/roost/*.conf"):
         path.write_text("".join(line for line in path.read_text().splitlines(True) if f'"{line.split(":")[0]}"' in known))
 
 
+def last_release_package(folder):
+    """With that release's units and scripts, and the version 0.0.1."""
+    program = Path(released.executable(released.LAST))
+    run(program.parents[2] / "source/packaging/build-deb", folder, program, env={**os.environ, "DEB_VERSION": "0.0.1"})
+    return next(folder.glob("roost_*.deb"))
+
+
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
-    """The release has no `roost setup`, so today's program writes the configurations before the old one first runs."""
-    folder = tmp_path_factory.mktemp("upgrade")
-    old = repacked(folder, "0.0.1", program_of(RELEASE))
-    with fresh_site(folder) as site:
+    old = last_release_package(tmp_path_factory.mktemp("package"))
+    with fresh_site(tmp_path_factory.mktemp("upgrade"), deb=old) as site:
+        follow(site, steps_with_one_mupdate_server())
+        yield site
+
+
+@pytest.fixture
+def site_before_setup(tmp_path):
+    """That version has no `roost setup`, so today's program writes the configurations before the old one first runs."""
+    old = repacked(tmp_path, "0.0.1", program_of(BEFORE_SETUP))
+    with fresh_site(tmp_path) as site:
         follow(site, steps_with_one_mupdate_server()[:2])
         site["front1"].sh("cp /usr/bin/roost today")
         for host in site:
@@ -45,13 +61,23 @@ def upgrade(host, deb):
     assert host.sh(f"systemctl show --value -p NRestarts {UNITS[host.name]}") == "0"
 
 
-def test_from_the_last_release(site):
+def upgrade_in_the_usual_order(site):
     deb = repacked(site.folder, "0.0.2")
     with load(site):
         for name in "dir", "backenda2", "backenda1", "front1":
             upgrade(site[name], deb)
+
+
+def test_from_a_version_without_a_watchdog(site_before_setup):
+    upgrade_in_the_usual_order(site_before_setup)
     # Its successor has the environment of a unit without a watchdog, so systemd must not expect one.
-    assert site["front1"].sh("systemctl show --value -p WatchdogUSec roost-frontend") in ("0", "infinity")
+    assert site_before_setup["front1"].sh("systemctl show --value -p WatchdogUSec roost-frontend") in ("0", "infinity")
+
+
+def test_from_the_last_release(site):
+    old = site["dir"].sh("roost --version")
+    upgrade_in_the_usual_order(site)
+    assert site["dir"].sh("roost --version") != old
 
 
 def test_from_itself_in_the_opposite_order(site):

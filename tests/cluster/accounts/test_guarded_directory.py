@@ -64,6 +64,14 @@ def now_us():
     return int(time.time() * 1e6)
 
 
+def opens_inbox(m, user):
+    """A frontend may accept the login before the directory has sent it the mailboxes."""
+    with m.imap(user, member=m.frontends[0]) as c:
+        result, text = c.select()
+    assert result == "OK" or b"[UNAVAILABLE]" in text[0], text
+    return result == "OK"
+
+
 def problems(m):
     return m.roost("status", "--json", status=None).stdout
 
@@ -115,6 +123,16 @@ def test_versions_and_horizons_are_not_a_backends_choice(site):
         c.ok("XREGSYNCED", " ".join([str(now_us()), *horizon[1:]]))
         r.put("sent/near", None)  # follows a new horizon in the registry's queue
         assert c.do("XREGFOLLOW")[1].rstrip('"').split()[-3:] == horizon
+
+
+@pytest.mark.parametrize("server, seconds, is_trusted", [("backenda", 600, True), ("backendb", 600, False), ("backenda", -1, False)])
+def test_trust_is_for_one_server_and_ends_and_never_covers_the_wall(site, server, seconds, is_trusted):
+    with contextlib.closing(connect(site)) as r, as_backend(site) as c, contextlib.ExitStack() as undo:
+        undo.callback(r.put, "site/wall", r.get("site/wall"))
+        r.put("site/wall", {"up": True, "trusted": server, "trusted_until": int(time.time()) + seconds})
+        wall, key = r.versioned("site/wall"), f"token/{server}{seconds}"
+        c.do("XREGOFFER", line("site/wall", now_us() + 1000, {}) + line(key, now_us() + 1000, {}))
+        assert (r.get(key) is not None) == is_trusted and r.versioned("site/wall") == wall
 
 
 @pytest.mark.parametrize("command", [
@@ -202,7 +220,7 @@ def test_a_lost_directory_learns_from_the_backends():
         front.start()
         wait_for_wall(m)
         for user in "ann", "bob":
-            wait_for(lambda: m.imap(user, member=front, mailbox="INBOX"), "the user logs in")
+            wait_for(lambda: opens_inbox(m, user), "the user logs in")
         with as_backend(m) as c:
             c.no("XREGOFFER", line("token/x", now_us(), {}))
 
@@ -235,7 +253,7 @@ def test_an_old_directory_loses_nothing(way_out):
             m.roost("server", "trust", "backenda")
         wait_for(lambda: not status(m.mupdate)["awaited"], "all servers have reported")
         assert connect(m).account("cat")["id"] == cat and "accounts_ahead" not in problems(m)
-        wait_for(lambda: m.imap("cat", member=front, mailbox="INBOX"), "the user logs in")
+        wait_for(lambda: opens_inbox(m, "cat"), "the user logs in")
 
 
 @pytest.mark.real_time

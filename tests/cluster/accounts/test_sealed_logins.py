@@ -9,6 +9,7 @@ import pathlib
 import re
 import shutil
 import struct
+import time
 
 import pytest
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
@@ -176,11 +177,30 @@ def test_access_outlasts_the_conversion_and_a_rotation_but_not_its_password():
         m.pushes.disconnect()
 
 
+def digest(purpose, secret, data):
+    return hashlib.sha256(purpose.ljust(32, b"\0") + struct.pack("N", len(secret)) + secret.encode() + data).digest()
+
+
 def password_in_ticket(ticket, name):
     """The 8 bytes that stand for the password, as a backend reads them."""
     data = base64.urlsafe_b64decode(ticket + "==")
-    key = hashlib.sha256(b"ticket".ljust(32, b"\0") + struct.pack("N", len(TICKET_KEY)) + TICKET_KEY.encode() + data[:16]).digest()
+    key = digest(b"ticket", TICKET_KEY, data[:16])
     return AESGCM(key).decrypt(b"\1".ljust(12, b"\0"), data[16:], None).split(f"\0{name}\0".encode(), 1)[1][:8]
+
+
+def ticket_of_worker(frontend, proxy_password):
+    """Every backend has the key for it. The format is in docs/internals/login-process.md."""
+    permit = b"\0\0password\0%s\0\0%sfrontend\0" % (frontend.encode(), digest(b"worker", proxy_password, bytes(8))[:8]) + bytes(7)
+    content, salt = b"".join(map(separated.varint, (int(time.time()), 60, 0))) + b"frontend " + permit, bytes(16)
+    sealed = AESGCM(digest(b"ticket", TICKET_KEY, salt)).encrypt(b"\1".ljust(12, b"\0"), content, None)
+    return "roost-ticket~" + base64.urlsafe_b64encode(salt + sealed).decode().rstrip("=")
+
+
+def test_the_ticket_of_a_worker_needs_the_proxy_password_and_is_for_one_frontend(site):
+    restrict(site)
+    for frontend, password, is_accepted in (site.front.name, PASSWORD, True), (site.front.name, "a guess", False), ("other", PASSWORD, False):
+        with separated.Channel(site.front) as c:
+            assert (c.log_in("frontend", ticket_of_worker(frontend, password)).code == separated.OK) == is_accepted
 
 
 def test_a_backend_revokes_tickets_that_reveal_nothing_and_refuses_users(site):

@@ -99,6 +99,21 @@ def test_an_owner_that_returns_before_the_claim_keeps_its_mail():
         assert not two.files() and one.places() == {queue_id: "incoming"}
 
 
+@pytest.mark.parametrize("direction", ["backend:*,command:queue*", "command:queue*,backend:*"], ids=["answer", "claim"])
+def test_a_claim_that_times_out_ends_with_the_message_in_the_queue(direction):
+    with cluster() as m:
+        one, two = m.host("one"), m.host("two")
+        one.receive()
+        with schedule.faults(f"disk,{KEEPERS},3000"):
+            one.stop()
+            wait_for(lambda: arriving(two), "the copy is fetched", 60)
+            time.sleep(1)  # the sync has begun, and the claim follows it
+        with schedule.faults(f"mute,{direction}"):
+            wait_for(lambda: "cannot be taken over" in two.log.read_text(), "the claim times out", 60)
+            assert not two.files()
+        wait_for(lambda: contents(two) == contents(one), "the takeover", 60)
+
+
 def test_a_new_master_counts_the_whole_silence_again():
     with cluster(queue_takeover_s=60) as m:
         one, two = m.host("one"), m.host("two")

@@ -66,7 +66,6 @@ def users_of(m, domain):
     return [user["name"].partition("@")[0] for user in m.api.items("/users", domain=domain)]
 
 
-@pytest.mark.slow
 def test_no_way_of_adding_a_user_passes_the_limit(m, tmp_path):
     boss = add_customer(m, "seats.example", "boss", "ann", "gone")
     tool(m, "user create outsider --no-password")
@@ -216,7 +215,6 @@ def test_another_domain_fills_only_a_share_of_the_quota(m, calendar_user):
     reload(m.members["b"], dav_imip=None)
 
 
-@pytest.mark.slow
 def test_a_strangers_rules_spoil_no_request(m, calendar_user):
     add_customer(m, "busy.example", "bob")
     bob = calendar_user("bob@busy.example")
@@ -233,7 +231,6 @@ def test_a_strangers_rules_spoil_no_request(m, calendar_user):
     assert "RECURRENCE-ID:20270104T090000Z" in found[own]["C:calendar-data"]
 
 
-@pytest.mark.slow
 def test_a_plain_deletion_keeps_deleted_users_for_the_provider_only(m):
     add_customer(m, "plain.example", "ann", "bob")
     must(m.at("ann@plain.example"), "CREATE Secret")
@@ -273,7 +270,6 @@ def test_a_plain_deletion_waits_for_folders_that_the_next_customer_would_see(m):
     tool(m, "domain delete late.example")
 
 
-@pytest.mark.slow
 def test_a_purge_across_a_failover_spares_similar_names(m):
     def others():
         lines = [line for member in masters(m) for pattern in ("*", "DELETED/*") for line in must(m.at("admin", member), f'LIST "" {pattern}')]
@@ -301,7 +297,6 @@ def test_a_purge_across_a_failover_spares_similar_names(m):
     assert "deleted.ex!Desk@deleted.ex" not in str(must(m.at("admin"), 'LIST "" *@deleted.ex'))
 
 
-@pytest.mark.slow
 def test_the_next_customer_inherits_nothing(m, tmp_path):
     boss, b = add_customer(m, "sold.example", "boss", "ann", "gone", "left", quota="1G", max_users=9), m.members["b"]
     token = m.api.with_token("all:write", domain="sold.example")

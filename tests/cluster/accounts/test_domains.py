@@ -279,7 +279,6 @@ def test_a_domain_whose_name_begins_like_a_users_tree_is_not_part_of_it(m):
     assert "MESSAGES 3" in connect(m, "will@user.vera.example").cmd("STATUS INBOX (MESSAGES)")[0][0]
 
 
-@pytest.mark.slow
 def test_a_quota_survives_failures(m):
     """This is the last test, because it loses a server."""
     for user, server in ("ann@hard.example", "backenda"), ("bob@hard.example", "backendb"):

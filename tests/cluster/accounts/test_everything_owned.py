@@ -271,7 +271,6 @@ def view_of_a_new_user(site: JmapCluster) -> dict[str, Any]:
     return Person(site, "newcomer").view()
 
 
-@pytest.mark.slow
 @pytest.mark.sanitized
 def test_a_move_and_an_undelete_keep_everything(site: JmapCluster, furnished: Any, nothing: dict[str, Any]) -> None:
     ann, before = furnished("ann")
@@ -303,7 +302,6 @@ def test_a_namesake_inherits_nothing(site: JmapCluster, furnished: Any, nothing:
     assert differences(before, bea.view()) == {"WAITING_MAIL"}
 
 
-@pytest.mark.slow
 def test_a_restore_after_a_deletion(site: JmapCluster, furnished: Any) -> None:
     cleo, before = furnished("cleo")
     site.roost("backup")
@@ -336,7 +334,6 @@ def has_remains(site: JmapCluster) -> bool:
     return "-account-remains" in subprocess.run([ROOST, "dump", "-C", site.members["backendb1"].config], capture_output=True, text=True, check=True).stdout
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("form", ["maildir", "mbox"])
 def test_an_export_is_imported(site: JmapCluster, furnished: Any, form: str, tmp_path: Path) -> None:
     name = f"eve-{form}"

@@ -106,14 +106,12 @@ def aged(site):
     return types.SimpleNamespace(ids=ids, backup=backup, live=live(site))
 
 
-@pytest.mark.slow
 def test_the_others_keep_their_aliases_and_groups(site, aged):
     assert site.rcpt("sales", site.front) == 250
     assert site.record("group/staff")["members"] == 1
     assert site.record("former-name/ann") == {"account": aged.ids["ann"]}
 
 
-@pytest.mark.slow
 def test_all_copies_forget(site, aged):
     assert "backend.change.skipped" not in site.b.text()
     wait_for(lambda: {status(d)["registry"]["records"] for d in (site.a, site.b, site.front)} == {len(rows(site, ""))}, "the copies are equal")

@@ -61,7 +61,6 @@ def reuse_name(m, first, second, threads, step, is_rename):
     return is_in_time
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("threads", ["loop-0", "background"])
 @pytest.mark.parametrize("is_rename", [False, True])
 def test_a_stalled_part_spares_the_next_user_of_the_name(m, is_rename, threads):

@@ -46,7 +46,6 @@ def records_read(site, action):
     return min(counts)
 
 
-@pytest.mark.slow
 def test_other_folders_and_groups_are_not_read(site):
     admin, fred = site.login("admin"), site.login("fred")
     at_backend = site.raw(site.first.imap).login("fred")

@@ -44,7 +44,6 @@ def describe(m, user, word):
     must(m.at(user), f'SETMETADATA "" (/private/comment "{word}-remark")')
 
 
-@pytest.mark.slow
 def test_details_leave_every_copy(m):
     for user in "pat", "kim":
         m.add_user(user)
@@ -79,7 +78,6 @@ def test_details_leave_every_copy(m):
     assert not files_with(m, "vanishing", absent)
 
 
-@pytest.mark.slow
 def test_a_plain_deletion_keeps_the_details_until_a_purge(m):
     m.add_user("lee")
     m.tool("user", "set", "lee", "--display-name", "Lee postponed")

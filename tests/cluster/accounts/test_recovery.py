@@ -415,7 +415,6 @@ def test_a_deletion_does_not_wait_for_room(small_disk):
         s.m.stop()
 
 
-@pytest.mark.slow
 def test_backups_bring_the_registry_back_after_the_loss_of_all_disks():
     def look_up(*domains):
         with socket.create_connection(("127.0.0.1", socketmap), timeout=60) as c:

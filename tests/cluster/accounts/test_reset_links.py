@@ -88,7 +88,6 @@ ENDINGS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("ending", ENDINGS)
 def test_a_change_of_the_user_ends_the_link(site, ending):
     user = new_user(site)

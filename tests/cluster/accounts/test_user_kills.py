@@ -5,8 +5,6 @@ import random
 import re
 import threading
 
-import pytest
-
 from imap_commands import append, must
 from retrying import command, retried
 from roost import FORMAT_LEVEL, Murder, Raw, http, wait_for
@@ -85,7 +83,6 @@ def step(m, model, chance, seed):
     admin.close()
 
 
-@pytest.mark.slow
 def test_killed_daemons_leave_nobody_half_renamed_or_deleted():
     seed = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
     m = Murder(users=[f"u{i}" for i in range(40)], backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]})

@@ -132,7 +132,6 @@ class World:
                 p.folders[name] = ids, rows
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("partitions", [(), ("two", "three")], ids=["one partition", "three partitions"])
 def test_users_stay_complete(partitions):
     seed = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))

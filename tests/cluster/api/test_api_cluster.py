@@ -101,7 +101,6 @@ def test_backups(m, tmp_path):
     assert backups()["backenda"]["state"] == "never" and "the last backup of backendb failed" in m.tool("status")
 
 
-@pytest.mark.slow
 def test_moves_and_drains(m):
     c = m.add_user("mary")
     fill(c, "Work", 3)
@@ -233,7 +232,6 @@ def test_a_flapping_frontend_does_not_flood_the_history(m):
     m.api.delete("/frontends/unstable")
 
 
-@pytest.mark.slow
 def test_decisions_after_a_restore():
     site = recovering.Site(["cleo", "finn"])
     try:

@@ -3,8 +3,6 @@ import json
 import re
 import time
 
-import pytest
-
 from api import Api, basic
 from api_cluster import ApiCluster, expunge
 from imap_commands import must
@@ -31,7 +29,6 @@ def delete_user(m, name):
     wait_for(lambda: m.api.request("GET", f"/users/{name}/deleted-folders").status == 404, "the frontend knows it")
 
 
-@pytest.mark.slow
 def test_messages_are_recognized_searched_and_restored(m):
     c, path = m.add_user("fred"), "/users/fred/deleted-messages"
     must(c, 'CREATE "B&APw-ro/a.b"')
@@ -177,7 +174,6 @@ def test_trace(m):
         m.api.refused(422, "GET", "/trace", **query)
 
 
-@pytest.mark.slow
 def test_pages_of_deleted_users_read_only_their_own_rows(m):
     def come_and_go(*numbers, folders=0):
         for n in numbers:

@@ -59,7 +59,6 @@ def test_tokens_and_sessions_end_with_the_role_and_do_not_return(site):
     site.admin.refused(404, "PUT", "/admins/nobody")
 
 
-@pytest.mark.slow
 def test_they_are_ordinary_users_of_their_mail(site):
     admin = appointed(site)
     with contextlib.closing(Raw(site.front.imap).login(admin.name)) as c:

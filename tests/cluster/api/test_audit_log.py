@@ -71,7 +71,6 @@ def test_administrators_use_of_imap_is_recorded_once(site, daemon):
     assert {(e["input"]["user"], e["input"]["count"]) for e in entries} == {(ANN, 1)}
 
 
-@pytest.mark.slow
 def test_an_administrators_script_for_a_user_is_recorded(site):
     with contextlib.closing(Raw(site.front.sieve)) as c:
         for command in f'AUTHENTICATE "PLAIN" "{plain(BOSS, ANN)}"', 'PUTSCRIPT "planted" "keep;"', "LOGOUT":
@@ -150,7 +149,6 @@ def test_a_domains_next_customer_sees_no_entries_even_from_the_same_second(site,
     records.put("domain/two.example", domain)
 
 
-@pytest.mark.slow
 def test_events_wait_for_the_directory_and_a_flood_displaces_none_of_others(site):
     site.m.mupdate.kill()
     run_imap(site.front.imap, BOSS, ANN, *(f"SUBSCRIBE flood{n}" for n in range(600)))

@@ -201,7 +201,6 @@ def test_the_administrator_of_the_cluster(site, unchanged):
             request.expect_admitted(session)
 
 
-@pytest.mark.slow
 def test_tokens(site, unchanged):
     routes = requests(site, "admin", "domain_admin")
     subjects = {scope.partition(":")[0] for request in routes for scope in request.ways.get("token", ())}

@@ -25,7 +25,6 @@ def names(api, path, **query):
     return [item["name"] for item in api.items(path, **query)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path, query, count", [
     ("/quotas", {}, 9), ("/quotas", {"all": True}, 10), ("/quotas", {"domain": "one.example"}, 4), ("/folders", {}, 7), ("/folders", {"domain": "two.example"}, 2),
     ("/mailboxes", {"server": "backendb", "q": "f1"}, 1), ("/users", {"reverse": True}, 12), ("/users", {"domain": "two.example"}, 4)])

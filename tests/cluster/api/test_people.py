@@ -33,7 +33,6 @@ def names(items, key="name"):
     return [item[key] for item in items]
 
 
-@pytest.mark.slow
 def test_a_users_life(site, admin):
     user = admin.post("/users", {"name": "Uma@Example.ORG", "password": " pass wörd ", "display_name": "<b>Uma</b>", "quota": 1025})
     assert user == admin.get("/users/uma")
@@ -61,7 +60,6 @@ def test_a_users_life(site, admin):
     admin.refused(404, "GET", "/users/una")
 
 
-@pytest.mark.slow
 def test_a_rename_or_deletion_has_reached_a_slow_frontend_when_it_ends(site, admin):
     config = f"{site.m.dir}/slow-admin.conf"
     write_admin_config(config, site.m.mupdate_port)

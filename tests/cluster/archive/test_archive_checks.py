@@ -66,7 +66,6 @@ def test_the_budget_holds_across_a_restart_and_presence_is_checked_beyond_it(wor
     replica.start()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("damage", [flip_last_bit, lambda content: content[:-1], None], ids=["bit", "size", "lost"])
 def test_damage_that_nobody_reads_is_reported_on_both_members(world, damage):
     world.add("cleo", 1)
@@ -104,7 +103,6 @@ def test_a_damaged_object_is_read_again_only_within_the_budget():
         assert not problem(master)
 
 
-@pytest.mark.slow
 def test_a_new_master_continues_the_pass_and_warns_when_it_is_overdue():
     with ArchiveWorld(verify_rate="100M", archive_verify_budget=1000) as w:
         keys = [archive_for(w, user) for user in ("fred", "bob", "ann")]
@@ -166,7 +164,6 @@ def test_an_unusable_storage_class_is_refused(world, tmp_path, name, error):
     assert error in roost("config", "check", tmp_path / "member.conf", status=1)
 
 
-@pytest.mark.slow
 def test_the_backups_repair_the_archive_or_are_incomplete(tmp_path):
     with Site(tmp_path, settings={"verify_interval_s": 1, "archive_cache_size": 0}, pairs=1) as site:
         site.add("fred", LONG_AGO)

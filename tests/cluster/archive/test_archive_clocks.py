@@ -1,15 +1,12 @@
 """The release of an object and a backup's hold are dated by different clocks."""
 from pathlib import Path
 
-import pytest
-
 from archiving import ArchiveWorld, archive_status
 from roost import wait_for
 from tools import roost
 from wrong_clock import Clock, wait_for_doubt, wait_for_trust
 
 
-@pytest.mark.slow
 def test_a_master_whose_clock_was_behind_keeps_what_a_backup_needs(tmp_path):
     with ArchiveWorld(own_directories=True, archive_grace_s=0, expunge_delay=0) as w:
         master, replica = w.roles()

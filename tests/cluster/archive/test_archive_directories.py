@@ -41,7 +41,6 @@ def test_a_new_member_gets_the_objects_from_the_master(world):
     world.fail_over()
 
 
-@pytest.mark.slow
 def test_a_master_that_is_still_copying_reads_from_its_partner():
     with ArchiveWorld(own_directories=True, archive_cache_size=0) as w:
         for folder in "INBOX", "A", "B", "C":

@@ -84,7 +84,6 @@ def word_of(text):
     return max(re.findall(rb"\w+", text[300:900]), key=len).decode()
 
 
-@pytest.mark.slow
 def test_one_message_takes_one_request(w, c):
     must(c, "SELECT One")
     text = w.mail["fred"]["One"][1]
@@ -95,7 +94,6 @@ def test_one_message_takes_one_request(w, c):
     assert all(metric(w.roles()[0], f"roost_archive_cache_{name}") > 0 for name in ("hits_total", "misses_total", "bytes"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("way", ["Forwards", "Backwards", "POP3"])
 def test_a_download_takes_at_most_a_request_per_megabyte(w, c, way):
     texts = w.mail["ann"]["INBOX"] if way == "POP3" else w.mail["fred"][way]

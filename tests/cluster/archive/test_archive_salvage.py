@@ -21,7 +21,6 @@ def items(p, reason):
     return [line.split()[0] for line in p.roost(p.one, "salvage", "list").stdout.splitlines() if reason in line]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fault", [None, "down"])
 def test_copies_are_salvaged_when_the_archive_has_their_messages(tmp_path, fault):
     roost("archive", "new-key", tmp_path / "key")

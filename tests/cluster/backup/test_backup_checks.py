@@ -71,7 +71,6 @@ def test_backups_that_cannot_be_repaired_are_marked_and_not_continued(site):
 
 
 @pytest.mark.parametrize("prefix", ["points/", "data/"])
-@pytest.mark.slow("data/")
 def test_damage_in_an_old_backup_is_found(site, prefix):
     site.add("fred")
     site.run("backup", "--full")
@@ -101,7 +100,6 @@ def test_the_budget_is_kept_until_a_test_fails(site):
         site.run("backup", "--test")
 
 
-@pytest.mark.slow
 def test_scheduled_tests_are_shown_and_follow_a_failover(site):
     def passes_again():
         before = restore_test(site).get("last_passed")
@@ -145,7 +143,6 @@ def test_a_running_test_is_stopped_when_its_disk_gets_full(site, small_disk, tmp
         wait_for(lambda: not backup_problems(site), "the next test passes", 60)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("error", [-7200, 7200])
 def test_a_wrong_time_does_not_change_the_order(site, error):
     def chosen(until):
@@ -186,7 +183,6 @@ def test_backups_that_need_lost_objects_of_the_archive_are_reported(tmp_path):
         assert "but not to entry" in site.run("backup", "--test", place, on=member, status=1)
 
 
-@pytest.mark.slow
 def test_a_full_disk_is_pruned(tmp_path, small_disk):
     disk = small_disk("8m")
     with Site(tmp_path, pairs=1, settings={"backup_url": f"{disk}/backups"}) as site:

@@ -22,7 +22,6 @@ def site_with_archived_mail(tmp_path_factory):
         yield s
 
 
-@pytest.mark.slow
 def test_each_server_is_read_from_its_own_archive(site):
     for config in "cli", "backenda1", "backendb2":
         assert site.run("backup", "--test", on=config).count("ok: 1 archived messages") == 2

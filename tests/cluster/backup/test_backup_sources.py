@@ -22,7 +22,6 @@ def follows(s, member):
     return s.status(member).get("ready") and s.status(member)["applied"] == s.status(s.first)["applied"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("mode", ["sync", "async"])
 def test_only_members_that_follow_make_good_backups(mode, tmp_path):
     with Server(4, {"sync_mode": mode, "sync_remote": "backenda4", "lease_ms": 4000}) as s:

@@ -50,7 +50,6 @@ def test_backups_are_incremental_encrypted_and_tested(site):
     assert "min ago" in site.run("status") and "roost_backup_age_seconds" in str(site.http(site.daemon("backenda1")["admin"], "/metrics"))
 
 
-@pytest.mark.slow
 def test_a_wrong_key_and_damage_are_named_and_repaired(site, tmp_path):
     (tmp_path / "wrong").write_text("ab" * 32)
     assert str(tmp_path / "wrong") in site.run("restore", "--cluster", "--key-file", tmp_path / "wrong", status=1, on=site.safe)
@@ -90,7 +89,6 @@ def test_a_backup_that_lacks_archived_mail_is_marked(site):
     assert completeness() == [False, True]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fault, cause", [("full", "the bucket is full"), ("down", "unreachable")])
 def test_a_failing_bucket_is_reported(site, fault, cause):
     site.s3.fault = fault
@@ -105,7 +103,6 @@ def test_a_failing_bucket_is_reported(site, fault, cause):
     wait_for(lambda: not {"backup_failed", "backup_files_failed"} & {kind for kind, _ in problems(site)}, "the warning ends")
 
 
-@pytest.mark.slow
 def test_a_late_write_and_a_new_key_survive_pruning(site):
     uploading, held = site.s3.hold("PUT", "data/backenda"), site.s3.hold("PUT", "points/backenda")
     backup = site.begin_backup("--full")
@@ -151,7 +148,6 @@ def test_the_schedule_survives_a_failover(site):
     site.run("backup")
 
 
-@pytest.mark.slow
 def test_a_renamed_and_moved_user_is_restored_to_a_time(site):
     site.run("user", "create", "ann", "--no-password")
     site.run("restore", "--user", "fred", "--as", "ann")
@@ -220,7 +216,6 @@ def test_another_cluster_is_refused(site):
     assert site.names("points/") == points
 
 
-@pytest.mark.slow
 def test_lost_backups_are_reported_and_not_silently_replaced(site):
     for name in site.names("points/backendb"):
         del site.s3.objects[name]
@@ -240,7 +235,6 @@ def test_lost_backups_are_reported_and_not_silently_replaced(site):
     site.run("backup", "--init")
 
 
-@pytest.mark.slow
 def test_a_user_who_moves_during_the_backup_survives_a_disaster(site):
     source = site.home("fred")
     target, = {"backenda", "backendb"} - {source}

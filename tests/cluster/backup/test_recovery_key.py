@@ -27,7 +27,6 @@ def reminds(site):
     return '"kind":"recovery_key_unconfirmed"' in site.run("status", "--json").replace(" ", "")
 
 
-@pytest.mark.slow
 def test_only_the_recovery_key_restores_the_files(site, tmp_path):
     message, empty = site.add("fred"), Path(site.dir, "empty")
     empty.touch()
@@ -50,7 +49,6 @@ def test_only_the_recovery_key_restores_the_files(site, tmp_path):
     assert "the files of no host" in site.run("backup", "--test", on=site.safe)
 
 
-@pytest.mark.slow
 def test_each_recovery_key_has_to_be_confirmed(site, tmp_path):
     site.run("backup", "--confirm-key", shutil.copy(site.key, tmp_path / "copy"))
     assert reminds(site)

@@ -4,8 +4,6 @@ import re
 import subprocess
 from pathlib import Path
 
-import pytest
-
 from imap_commands import must, rights
 from relay import Relay
 from restoring import fill
@@ -47,7 +45,6 @@ def tree(admin):
                    "private matters" in "".join(must(admin, f"GETMETADATA {name} /shared/comment"))) for name in names}
 
 
-@pytest.mark.slow
 def test_a_user_restore_can_be_interrupted_at_every_command(tmp_path):
     m = Murder(limits={"delete_mode": "immediate"}).start()
     line = BreakingLine(m.first.imap)

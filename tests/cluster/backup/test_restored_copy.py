@@ -73,7 +73,6 @@ def test_a_restored_copy_deletes_nothing(live, tmp_path):
     assert "ok: 1 archived messages" in live.run("backup", "--test")
 
 
-@pytest.mark.slow
 def test_a_new_key_of_a_restored_copy_locks_nobody_out(live, tmp_path):
     own_key = shutil.copy(live.key, tmp_path / "own.key")
     roost("archive", "new-key", own_key)
@@ -91,7 +90,6 @@ def test_a_new_key_of_a_restored_copy_locks_nobody_out(live, tmp_path):
         assert "key" in live.run("backup", "--list", status=1)
 
 
-@pytest.mark.slow
 def test_the_backups_of_a_restored_copy_replace_none_of_the_original(live, tmp_path):
     points = tmp_path / "backups/points"
     own = stored(points)
@@ -106,7 +104,6 @@ def test_the_backups_of_a_restored_copy_replace_none_of_the_original(live, tmp_p
     assert len(stored(points)) == 2 and not stored(points) & own
 
 
-@pytest.mark.slow
 def test_an_adoption_passes_the_storage_on_and_is_not_inherited(live, tmp_path):
     objects = stored(live.archive / "mail")
     live.run("adopt-storage", "--yes")
@@ -131,7 +128,6 @@ def test_an_adoption_passes_the_storage_on_and_is_not_inherited(live, tmp_path):
         assert not stored(live.archive / "mail")
 
 
-@pytest.mark.slow
 def test_a_server_that_is_restored_into_the_cluster_needs_no_adoption(live):
     first, members = live.wait_master("backenda"), live.member_names("backenda")
     live.kill_together(*members)
@@ -147,7 +143,6 @@ def test_a_server_that_is_restored_into_the_cluster_needs_no_adoption(live):
     assert "dropped" in live.run("archive", "drop-holds", "--before", past_second(), on=first)
 
 
-@pytest.mark.slow
 def test_after_a_disaster_the_schedule_begins_with_the_adoption(live, tmp_path):
     live.wipe_and_restore()
     assert live.mail("fred") == [live.message]

@@ -3,13 +3,10 @@ import os
 import shutil
 import subprocess
 
-import pytest
-
 from roost import ROOST, Murder, free_port, http, wait_for
 from tools import run, write_admin_config
 
 
-@pytest.mark.slow
 def test_status_recommends_replace_after_an_exact_restore():
     m = Murder(backends={"backenda": ["a1", "a2"]})
     m.mupdate.values["admin_listen"] = page = f"127.0.0.1:{free_port()}"

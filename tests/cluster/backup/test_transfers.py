@@ -79,7 +79,6 @@ def run_while_held(site, held, *command):
         done.result()
 
 
-@pytest.mark.slow
 def test_a_backup_and_a_restore_outlast_a_slowdown(site, spare):
     site.add("fred")
     site.s3.inject("slowdown", "PUT", "points/", times=5)
@@ -89,14 +88,12 @@ def test_a_backup_and_a_restore_outlast_a_slowdown(site, spare):
     assert "retrying for up to" in site.run("restore", on=spare)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("method, prefix, command", [("PUT", "data/", ("backup", "--full")), ("PUT", "archive/", ("backup", "--full")),
                                                      ("GET", "data/", ("backup", "--test")), ("GET", "archive/", ("backup", "--test"))])
 def test_requests_are_concurrent(site, method, prefix, command):
     run_while_held(site, [site.s3.hold(method, f"^{prefix}") for _ in range(3)], *command)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("prefix", ["points/", "data/", "archive/"])
 def test_reading_back_is_concurrent(site, prefix):
     while len(site.names("points/")) < 3:
@@ -124,7 +121,6 @@ def test_a_backup_overlaps_its_requests_and_repeats_none(site, tmp_path):
     assert len(requested(site, "HEAD", "repository")) == 1 and len(requested(site, "LIST", "points/")) == 3
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("command", [("restore",), ("backup", "--test"), ("restore", "--user", "fred", "--as", "mary")], ids=" ".join)
 def test_a_download_resumes_with_what_it_can_verify(site, spare, command):
     site.run("backup", "--full")
@@ -144,7 +140,6 @@ def test_a_download_resumes_with_what_it_can_verify(site, spare, command):
     assert not kept.exists() and not any((spare.parent / "tmp").iterdir())
 
 
-@pytest.mark.slow
 def test_a_resumed_test_reads_the_objects_that_were_uploaded_again(site, spare):
     site.run("backup", "--full")
     site.s3.inject("expired", "GET", newest_chunks(site)[-1])
@@ -157,7 +152,6 @@ def test_a_resumed_test_reads_the_objects_that_were_uploaded_again(site, spare):
     assert equal and equal <= set(requested(site, "GET", "data/"))
 
 
-@pytest.mark.slow
 def test_a_damaged_index_names_a_backup_that_does_not_share_it(site, spare):
     site.run("backup", "--full")
     past_second()
@@ -186,7 +180,6 @@ def test_a_restore_of_the_archive_resumes(site, spare):
     assert len(requested(site, "GET", "mail/")) + len(requested(site, "GET", "archive/mail/")) < len(order) / 2
 
 
-@pytest.mark.slow
 def test_a_backup_lists_the_copy_of_the_archive_only_after_a_loss(site):
     def back_up():
         site.s3.requests.clear()
@@ -222,7 +215,6 @@ def test_objects_in_an_offline_storage_class_are_uploaded_again(site):
     wait_for(lambda: "backup_offline" not in problems(site), "the warning ends")
 
 
-@pytest.mark.slow
 def test_a_bucket_that_keeps_versions_is_reported(tmp_path):
     with S3Server() as s3, Site(tmp_path, s3, {**s3.settings, "archive_url": s3.url("live")}, pairs=1) as site:
         s3.versioning = "Enabled"
@@ -235,7 +227,6 @@ def test_a_bucket_that_keeps_versions_is_reported(tmp_path):
         wait_for(lambda: "backup_keeps_versions" not in problems(site), "the notice ends")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("damage, most_blocks", [(lambda b: overwritten(b, 1), 1), (lambda b: overwritten(b, 50_000), 4), (lambda b: None, 17)],
                          ids=["a bit", "many bytes", "missing"])
 def test_force_restores_all_but_the_damaged_part(site, spare, damage, most_blocks):

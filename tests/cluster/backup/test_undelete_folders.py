@@ -135,7 +135,6 @@ def test_users_of_an_old_frontend_see_nothing_of_it(request):
     assert count_of(fred, "Gone") == "1"
 
 
-@pytest.mark.slow
 def test_deleted_folder_makes_room_on_a_full_disk(small_disk):
     """It is kept no longer then, and deleting works all the same."""
     with Server(1, [small_disk("32m")]) as s:
@@ -172,7 +171,6 @@ def test_it_works_between_machines(place, tmp_path):
     c.logout()
 
 
-@pytest.mark.slow
 def test_interrupted_undeletion_is_repeated(world):
     """The master is killed in the middle: in the end all is there once, for the frontend, too."""
     w = world

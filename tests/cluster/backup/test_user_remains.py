@@ -61,7 +61,6 @@ def test_remains_follow_renames_and_moves_of_everybody(m: JmapCluster) -> None:
     assert f"{heir}/Mine" in imap(m, renamed, 'LSUB "" *') and "Mine" not in imap(m, owner, 'LSUB "" *')
 
 
-@pytest.mark.slow
 def test_more_private_state_than_one_step_carries(m: JmapCluster) -> None:
     reader, owner = reader_and_owner(m, 5100)
     team = f'SELECT "Other Users/{owner}/Team"'
@@ -146,7 +145,6 @@ def test_remains_expire(m: JmapCluster) -> None:
     assert f" {reader} " not in imap(m, owner, "GETACL Team")
 
 
-@pytest.mark.slow
 def test_a_new_master_discards_the_remains_that_it_got_as_a_replica() -> None:
     """The first reader's remains arrive with a move, and the second one's with the deletion."""
     m = JmapCluster({"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}).start()

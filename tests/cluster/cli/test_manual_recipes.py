@@ -186,7 +186,6 @@ def start_daemons(host):
         host.roost("wait", "ready", "-C", host.etc / f"{name}.conf")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("account", ACCOUNTS)
 def test_a_privileged_password_is_changed(tmp_path, account):
     host = new_site(tmp_path, "--writers", "1")

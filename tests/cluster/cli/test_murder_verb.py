@@ -6,8 +6,6 @@ import signal
 import subprocess
 import urllib.request
 
-import pytest
-
 import scratch
 from local import LocalMurder, has_ended, password_of
 from roost import ROOST, wait_for
@@ -38,7 +36,6 @@ def test_the_suggested_kill_hits_the_master_after_the_suggested_failover():
         m.stop()
 
 
-@pytest.mark.slow
 def test_interrupt_leaves_nothing_and_the_mail_stays():
     m = LocalMurder(["fred"], settings={}).start()
     c = m.imap("fred")
@@ -63,7 +60,6 @@ def test_interrupt_leaves_nothing_and_the_mail_stays():
     subprocess.run(["rm", "-rf", m.dir + "-other"], check=True)
 
 
-@pytest.mark.slow
 def test_a_killed_supervisor_takes_its_daemons_along():
     m = LocalMurder(["fred"], settings={}).start()
     pids = pids_of(m.dir)  # a process loses its command line before it closes its ports
@@ -116,7 +112,6 @@ def test_made_up_users_and_status(tmp_path):
     assert r.returncode == 1 and len(r.stderr.splitlines()) == 1, r
 
 
-@pytest.mark.slow
 def test_more_users_later():
     m = LocalMurder(["fred"], settings={}).start()
     m.stop(keep=True)

@@ -107,7 +107,6 @@ def test_no_restart_applies_to_the_login_process(d):
         assert client.noop()[0] == "OK"
 
 
-@pytest.mark.slow
 def test_a_separated_directory_keeps_its_layout_and_secrets(d):
     with serving(d, "--separate"):
         before = files(d)
@@ -126,7 +125,6 @@ def test_a_separated_directory_keeps_its_layout_and_secrets(d):
     assert "frontend1-login.conf is missing" in refusal(d)
 
 
-@pytest.mark.slow
 def test_an_older_directory_keeps_its_layout(d):
     with serving(d) as printed:
         before = files(d)

@@ -125,7 +125,7 @@ def lessons(m, user, count):
     return lambda: numbers_in([pathlib.Path(f"{m.learner}.{user.name}").read_text()])
 
 
-@pytest.mark.slow
+@pytest.mark.slow("replies", "invitations", "local_invitations", "lessons")
 @pytest.mark.parametrize("kind", [redirects, replies, submissions, invitations, local_invitations, filings, events, lessons])
 def test_a_flood_delays_no_other_user_and_survives_a_failover_and_a_move(m, kind):
     count = 200 if kind is submissions else 1000  # No more submissions may wait.
@@ -164,7 +164,6 @@ def test_one_user_cannot_occupy_all_workers_with_several_kinds(m):
     assert len(m.mta.hanging) == WORKERS - 1
 
 
-@pytest.mark.slow
 @pytest.mark.threads
 def test_all_mail_obeys_one_brake(m):
     count, retries = FAILURES_TO_BRAKE, 12
@@ -221,7 +220,6 @@ def test_slow_retries_do_not_starve_their_users_new_mail(m):
     m.mta.permits.release(count)
 
 
-@pytest.mark.slow
 def test_a_disabled_user_does_not_engage_the_brake(m):
     master, user, count = wait_for(m.in_sync_master, "the pair is in sync"), m.user(), 4 * FAILURES_TO_BRAKE
     m.mta.held.add(user.name)

@@ -236,7 +236,6 @@ def test_jobs_outlast_an_outage_a_drain_and_a_restart(m):
     assert [sum(mark.encode() in mail.text for mail in mails) for mark in marks] == [1] * 30
 
 
-@pytest.mark.slow
 def test_jobs_that_only_a_lost_master_had_are_salvaged():
     p = Pair()
     configure(p.m)

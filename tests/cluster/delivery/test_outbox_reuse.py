@@ -46,7 +46,6 @@ def count(m, name):
     return int(re.search(r"MESSAGES (\d+)", admin(m, m.front, f"STATUS user/{name} (MESSAGES)")[0])[1])
 
 
-@pytest.mark.slow
 def test_a_refused_redirect_returns_to_its_own_inbox(m):
     m.sendmail.set_down(True)
     user(m, "create gone backenda", "create ann backenda", "create bob backendb", "move bob backenda")

@@ -58,7 +58,6 @@ def running_site():
         yield m
 
 
-@pytest.mark.slow
 def test_each_threshold_warns_once_also_across_a_failover(site):
     user = user_with_quota(site, "1000K")
     deliver(site, user, 790 * KIB)
@@ -80,7 +79,6 @@ def test_each_threshold_warns_once_also_across_a_failover(site):
     site.dumps_equal("backenda")
 
 
-@pytest.mark.slow
 def test_a_warning_is_repeated_only_after_room_was_made(site):
     user = user_with_quota(site, "1000K")
     for size in 700, 70, 40:
@@ -111,7 +109,6 @@ def test_the_number_of_messages_counts_and_tiny_limits_get_no_warning(site):
     assert warnings(site, tiny) == []
 
 
-@pytest.mark.slow
 def test_a_small_limit_on_messages_warns_although_the_storage_has_warned(site):
     def add(count):
         for _ in range(count):

@@ -53,13 +53,11 @@ def report(m):
     return {key: int(value) for key, value in re.findall(r"(\w+)=(\d+)", line) if key != "steps"}
 
 
-@pytest.mark.slow
 def test_no_rows_are_sent_if_all_agree(m):
     m.first.stop()
     assert report(m) == {"directory": len(OURS), "announced": 0, "removed": 0, "rows": 0}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("damage, announced, removed", [
     (lambda acl: ["ACTIVATE", "m0700", "backenda!default", "eve\tl\t"], 1, 0),
     (lambda acl: ["ACTIVATE", "m0700", "backenda!fast", acl], 1, 0),
@@ -174,7 +172,6 @@ def test_a_report_repairs_the_account_that_another_mupdate_server_has_left(direc
         m.stop()
 
 
-@pytest.mark.slow
 def test_a_report_causes_a_scan_if_too_many_users_wait_for_it():
     m = Murder(limits={"log_level": "info"}).start()
     try:

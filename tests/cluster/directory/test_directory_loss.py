@@ -96,7 +96,6 @@ def settles(m, expected):
         m.wait_in_sync(s)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("late", ["nobody", "master", "replica", "frontend"])
 def test_an_empty_directory_learns_all(murder, late):
     m, before = murder, records(murder)

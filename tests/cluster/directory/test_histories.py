@@ -176,7 +176,6 @@ def test_a_serving_master_continues_and_a_restart_allows_a_takeover():
         site.check()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("has_more_terms", [False, True])
 def test_terms_with_one_number_are_distinguished(has_more_terms):
     """No daemon exposes the copy in time. The ids have to come from the index, a checkpoint or the journal."""

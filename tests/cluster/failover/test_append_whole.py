@@ -9,8 +9,6 @@ import threading
 import time
 from collections import Counter
 
-import pytest
-
 from imap_commands import literal
 from local import LocalMurder, password_of
 from roost import SEED, Raw, wait_for
@@ -106,7 +104,6 @@ def in_sync_master(m):
     return name if name and len(m.own_status(name).get("in_sync", "").split()) == 2 else None
 
 
-@pytest.mark.slow
 def test_each_command_is_done_whole_or_not_at_all():
     print("ROOST_SEED", SEED)
     rng = random.Random(SEED)

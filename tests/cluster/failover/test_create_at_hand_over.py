@@ -1,8 +1,6 @@
 """Mailboxes that are made while the master hands over: an answer NO means that there is none."""
 import threading
 
-import pytest
-
 from local import LocalMurder, password_of
 from roost import Raw, wait_for
 
@@ -41,7 +39,6 @@ class Maker(threading.Thread):
             c.close()
 
 
-@pytest.mark.slow
 def test_a_mailbox_that_was_refused_is_not_there():
     with LocalMurder(["fred"], pairs=1) as m:
         m.wait_in_sync("backenda")

@@ -41,7 +41,6 @@ def count(c, box):
     return int(re.search(r"MESSAGES (\d+)", ok(c, f"STATUS {box} (MESSAGES)"))[1])
 
 
-@pytest.mark.slow
 def test_each_message_is_filtered_once(m):
     scripts = ManageSieve(m.front.sieve, "carl")
     scripts.put("events", 'require ["imapsieve", "fileinto", "imap4flags", "copy"]; if not hasflag "done" { fileinto :copy "Filed"; } addflag "done";')

@@ -43,7 +43,6 @@ def check(m, names):
         assert copies(m, user, names) == dict.fromkeys(names, 1), (user, SEED)
 
 
-@pytest.mark.slow
 @pytest.mark.sanitized
 @pytest.mark.parametrize("how", Faults.HOWS)
 def test_an_mta_goes_on(murder, how):
@@ -81,7 +80,6 @@ def test_an_mta_goes_on(murder, how):
     check(murder, names)
 
 
-@pytest.mark.slow("kill-0.5", "relieve-1", "freeze-1")
 @pytest.mark.parametrize("how, part", [("kill", 0.5), *((how, 1) for how in Faults.HOWS)])
 def test_a_large_message(murder, how, part):
     """The master ends when the frontend has a part of it, or is about to give all of it to the backend."""

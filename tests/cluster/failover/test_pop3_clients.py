@@ -10,8 +10,6 @@ import re
 import subprocess
 import time
 
-import pytest
-
 from local import LocalMurder, password_of
 from pop3 import Pop3
 from roost import SEED, wait_for
@@ -127,7 +125,6 @@ def test_fetchmail(murder, tmp_path):
     assert r.returncode == 1, "no mail"
 
 
-@pytest.mark.slow
 def test_a_master_that_dies_during_retr_and_before_quit(murder):
     empty(murder, "fred")
     bodies = [body(i) for i in range(10)] + [BIG] * 3
@@ -158,7 +155,6 @@ def test_a_master_that_dies_during_retr_and_before_quit(murder):
     murder.dumps_equal("backenda")
 
 
-@pytest.mark.slow
 def test_kills_at_any_moment_of_a_session(murder):
     """Sessions that read, delete some and quit, one after the other, with the master killed or asked to hand over meanwhile."""
     rng = random.Random(SEED)

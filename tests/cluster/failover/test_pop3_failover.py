@@ -197,7 +197,6 @@ def test_clients_that_do_not_read_or_leave(pair):
     wait_for(lambda: pair.status(pair.front)["pop3_sessions"] == 0, "all sessions have ended")
 
 
-@pytest.mark.slow
 def test_hundreds_go_on(pair):
     pair.fill([small(i) for i in range(5)])
     sessions = [pair.login() for _ in range(300)]

@@ -3,8 +3,6 @@ room for, whoever is master."""
 import imaplib
 import threading
 
-import pytest
-
 from local import LocalMurder
 from roost import SMALL_SEGMENTS, wait_for
 
@@ -57,7 +55,6 @@ class Crowd:
             assert not t.is_alive()
 
 
-@pytest.mark.slow
 def test_limits_hold_through_failovers():
     with LocalMurder(["fred", "mary"], pairs=1, restart=False, settings={**SMALL_SEGMENTS, "quota_warnings": 0}) as m:
         admin = m.imap("admin")

@@ -174,7 +174,6 @@ def test_only_a_clean_stop_spares_the_scan_of_all_mailboxes(one):
     check(m.first.imap, count, m.first)
 
 
-@pytest.mark.slow
 def test_damaged_or_cut_anywhere(one):
     m = one()
     rng = random.Random(SEED)

@@ -92,7 +92,6 @@ def test_a_server_that_is_gone_is_not_left_out_silently(murder):
     c.logout()
 
 
-@pytest.mark.slow
 def test_a_server_lost_in_the_midst_of_its_answer(murder):
     """It has told of one mailbox, and is at the large messages of the next: the next master searches the rest, and no result comes twice."""
     c = murder.imap("mary")

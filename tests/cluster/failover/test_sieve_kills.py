@@ -7,8 +7,6 @@ import re
 import subprocess
 import sys
 
-import pytest
-
 import mta
 from imap_commands import must
 from local import Lmtp, Refused
@@ -73,7 +71,6 @@ def stored(m, user, box):
     return sorted(map(int, re.findall(r"Subject: (\d+)", text))), text.count("filtered"), text.count("$SieveFailed")
 
 
-@pytest.mark.slow
 def test_effects_are_had_once(tmp_path, request):
     print(f"ROOST_SEED={SEED}")
     chance, relay = random.Random(SEED), Mta(tmp_path / "accepted")

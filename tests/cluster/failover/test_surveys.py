@@ -94,7 +94,6 @@ def pair():
         p.m.stop()
 
 
-@pytest.mark.slow
 def test_hand_overs_and_starts_at_two_sizes(pair):
     def costs():
         found = {"hand-over": pair.cost_of_hand_over()}
@@ -113,7 +112,6 @@ def test_hand_overs_and_starts_at_two_sizes(pair):
     assert not {name: reads for name, reads in per_user.items() if reads >= limits.get(name, 5)}
 
 
-@pytest.mark.slow
 def test_a_rename_does_not_read_the_remains_of_other_users(pair):
     def cost_of_rename(old, new):
         before = metric(pair.master, "roost_records_read_total")
@@ -155,7 +153,6 @@ def break_note(member):
         note.write_bytes(data[:-1] + bytes([data[-1] ^ 1]))
 
 
-@pytest.mark.slow
 def test_a_replica_knows_the_waiting_work_however_it_was_restarted(pair):
     def check(expected_passes):
         pair.replica.start()
@@ -200,7 +197,6 @@ def test_a_replica_notices_that_a_global_script_breaks_a_users_script(pair):
     assert status(pair.master)["sieve_failing_scripts"] == 1
 
 
-@pytest.mark.slow
 def test_the_journal_repairs_old_registries_despite_clean_stops(pair):
     def restart_all(meanwhile):
         for d in reversed(pair.daemons):

@@ -49,7 +49,6 @@ def test_a_move_ends_while_the_other_member_cannot_be_asked(world):
     assert world.readable() == set(world.mail)
 
 
-@pytest.mark.slow
 def test_a_move_with_a_damaged_attachment():
     world = PackedWorld()
     try:

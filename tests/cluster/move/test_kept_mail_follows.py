@@ -89,7 +89,6 @@ def test_deleted_folders_and_expunged_messages_follow_a_move(w):
     assert "no matching expunged message" in w.undelete("user.fred.Work", "--messages", rc=1)
 
 
-@pytest.mark.slow
 def test_many_deleted_folders_move_in_one_copy(w):
     must(w.admin, "CREATE user/many backenda!default")
     names = [f"user/many/f{i // 2}" + "/below" * (i % 2) for i in range(250)]
@@ -112,7 +111,6 @@ def test_many_deleted_folders_move_in_one_copy(w):
     tool(w, "user", "delete", "many", "--purge")
 
 
-@pytest.mark.slow
 def test_a_copy_of_deleted_folders_fails_if_one_is_removed_meanwhile(w):
     must(w.admin, "CREATE user/gone backenda!default")
     for name in "user/gone/first", "user/gone/large":
@@ -174,7 +172,6 @@ def test_a_failover_during_the_copy_loses_nothing(w):
     assert (count_of(w.at("bob"), "Large"), kept(w, "backendb")) == ("40", {}) and place(w, "user.bob.Large").startswith("backenda!")
 
 
-@pytest.mark.slow
 def test_a_deleted_folder_stays_if_the_target_has_no_room(small_disk):
     s = Site(["ann"])
     s.b.values["partition-default"] = small_disk("32m").path + "/mail"

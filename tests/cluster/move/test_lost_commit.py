@@ -75,7 +75,6 @@ def site():
         s.m.stop()
 
 
-@pytest.mark.slow
 @pytest.mark.smoke("True")
 @pytest.mark.parametrize("is_old", [False, True])
 def test_a_restarted_target_reports_the_commit(site, is_old):
@@ -102,7 +101,6 @@ def test_a_new_master_of_the_source_waits_for_the_target(site, is_old):
     check_has_moved(site, *["late"] * is_accepted(late))
 
 
-@pytest.mark.slow
 def test_the_report_of_the_target_includes_the_moved_mailboxes(site):
     """The job stays open, because its source is down."""
     commit_and_kill_directory(site)
@@ -129,7 +127,6 @@ def test_the_user_is_not_renamed_before_the_target_has_reported(site):
     check_has_moved(site)
 
 
-@pytest.mark.slow
 def test_a_target_that_was_given_up_does_not_take_the_user_back(site):
     site.m.expect_event("driver.mailbox.conflict")
     commit_and_kill_directory(site)

@@ -56,7 +56,6 @@ def move_large_user(m, user, messages=MESSAGES, delay_us=100_000):
     return secret
 
 
-@pytest.mark.slow
 def test_compacting_waits_for_the_removal(m):
     secret = move_large_user(m, "fred")
     for member in map(m.members.get, PAIR):
@@ -70,7 +69,6 @@ def test_a_purge_includes_the_old_copy(m):
     assert not any(traces(member, secret.needles) for member in m.members.values())
 
 
-@pytest.mark.slow
 def test_renaming_a_reader_does_not_wait_for_the_removal(m):
     must(login(m, "admin"), "CREATE user/reader backendb")
     move_large_user(m, "eve", 20_000, 300_000)
@@ -79,7 +77,6 @@ def test_renaming_a_reader_does_not_wait_for_the_removal(m):
     assert set(rights(login(m, "eve"), "INBOX")) == {"eve", "heir"}
 
 
-@pytest.mark.slow
 def test_a_new_master_continues_while_the_user_returns(m):
     move_large_user(m, "bob")
     old = wait_for(m.in_sync_master, "the pair is in sync")

@@ -105,7 +105,6 @@ def test_the_target_commits_while_the_restarted_source_serves(site):
     assert mail_of_fred(site) == ["before", "after"]
 
 
-@pytest.mark.slow
 def test_a_move_between_partitions_stays_frozen_until_the_directory_answers(site):
     move_until_commit(site, "backenda", "backenda two")
     source = restart_cut_off(site, "backenda")
@@ -117,7 +116,6 @@ def test_a_move_between_partitions_stays_frozen_until_the_directory_answers(site
     assert mail_of_fred(site) == ["before"] + ["late"] * answer.startswith("OK")
 
 
-@pytest.mark.slow
 def test_a_restarted_target_does_not_deny_the_mailboxes(site):
     move_until_commit(site, "backendb")
     target = restart_cut_off(site, "backendb")

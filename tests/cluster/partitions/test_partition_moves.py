@@ -177,7 +177,6 @@ def test_full_target_leaves_all_where_it_is(small_disk):
     m.stop()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("verb, user", [("COPY", "fred"), ("MOVE", "ann")])
 def test_next_master_finishes_a_copy(pair, verb, user):
     master, session = wait_for(pair.in_sync_master, "in sync"), session_id()
@@ -197,7 +196,6 @@ def test_next_master_finishes_a_copy(pair, verb, user):
     assert numbers(c, "Far") == list(range(40)) and status(c, "INBOX") == (40 if verb == "COPY" else 0)
 
 
-@pytest.mark.slow
 def test_killed_daemons_leave_him_complete_on_one_partition(pair):
     seed = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
     print(f"ROOST_SEED={seed}")

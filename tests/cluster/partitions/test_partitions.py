@@ -51,7 +51,6 @@ def test_a_replica_loses_one_disk(pair, lost):
     pair.leave_alone(replica)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("old", [["two"], ["default", "two", "three"]], ids=["one", "all"])
 def test_old_copies_catch_up_and_the_only_member_in_sync_takes_no_other_disk(pair, old):
     d = pair.all_in_sync()[1]
@@ -113,7 +112,6 @@ def test_the_directory_is_lost(pair):
     pair.check()
 
 
-@pytest.mark.slow
 @pytest.mark.threads
 def test_three_members_with_tls_and_a_snapshot(tmp_path):
     cert, key = certificate(tmp_path, "127.0.0.1")
@@ -195,7 +193,6 @@ def test_one_disk_is_full(monkeypatch):
     s.stop()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("role", ["master", "replica"])
 def test_one_disk_hangs(role, monkeypatch):
     s = Server(lease_ms=1000)

@@ -82,7 +82,6 @@ def test_users_from_the_default_partition_of_cyrus_are_spread():
     m.stop()
 
 
-@pytest.mark.slow
 def test_the_tools_know_all_writers():
     s = pair(3)
     assert len(set(homes(s).values())) > 1
@@ -114,7 +113,6 @@ def test_the_tools_know_all_writers():
     s.stop()
 
 
-@pytest.mark.slow
 def test_the_number_is_raised_by_a_rolling_restart_and_lowered_without_hiding_mail():
     s = pair(1)
     master, replica = s.all_in_sync()

@@ -109,7 +109,6 @@ def test_a_filling_member_is_no_complete_copy_and_resumes():
         wait_for(lambda: s.status(s.new)["search_index"] == "current", "it indexes the old mail")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("limits", [{"sync_mode": "async"}, {"writers": 2}], ids=["async", "partitions"])
 def test_old_mail_changes_meanwhile(limits):
     with new_server(expunge_delay=0, journal_keep=0, journal_checkpoint="64K", **limits) as s:
@@ -127,7 +126,6 @@ def test_old_mail_changes_meanwhile(limits):
         assert (read(s), read(s, "Kept")) == (s.mail, kept)
 
 
-@pytest.mark.slow
 def test_large_packs_and_a_long_journal():
     """The packs need direct I/O in several requests, and the entries several bursts."""
     with new_server(journal_segment_size="8M", copy_rate=0) as s:
@@ -141,7 +139,6 @@ def test_large_packs_and_a_long_journal():
         assert "driver.fill.finished" in s.new.text()
 
 
-@pytest.mark.slow
 def test_users_move_in_and_out_meanwhile():
     m = move_workload.start({"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]},
                             limits={"journal_segment_size": "128K", "copy_rate": "8K"})
@@ -189,7 +186,6 @@ def test_a_purge_reaches_the_packs_that_have_arrived():
         finish(s)
 
 
-@pytest.mark.slow
 def test_the_disk_fills_during_the_transfer(small_disk):
     disk = small_disk("64m")
     with new_server() as s:
@@ -218,7 +214,6 @@ def test_the_next_master_has_not_packed_the_old_mail():
         assert packs(s.new) and s.status(s.new)["damaged"] == 0
 
 
-@pytest.mark.slow
 def test_a_copy_of_old_mail_is_salvaged_when_that_mail_has_arrived():
     with new_server(3) as s:
         begin(s)
@@ -242,7 +237,6 @@ def test_a_copy_of_old_mail_is_salvaged_when_that_mail_has_arrived():
             assert b"PDF" in c.fetch(str(len(s.mail)), "BODYSTRUCTURE")[1][0].upper()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("backup", ["directory", "backup_url", None])
 def test_new_mail_survives_the_loss_of_the_master(backup, tmp_path):
     key, place = tmp_path / "key", tmp_path / "backup"

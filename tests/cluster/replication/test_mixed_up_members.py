@@ -272,7 +272,6 @@ def uidvalidity(s):
     return value
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("count", [1, 2])
 def test_a_server_of_which_only_old_copies_are_left(count):
     """What was acknowledged since is gone, and its UIDs are given again: so the mailboxes have another UIDVALIDITY."""

@@ -148,7 +148,6 @@ def stored(s):
     return {(mark, user) for user in USERS for mark in marks_of(s, user)[1]}
 
 
-@pytest.mark.slow
 @pytest.mark.sanitized
 def test_planned_switch_and_back():
     with Sites(is_remote=True) as s:
@@ -174,7 +173,6 @@ def test_planned_switch_and_back():
         check(s, [load], SEED)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_remote", [True, False])
 def test_loss_of_the_first_site_and_its_return(is_remote):
     with Sites(is_remote) as s:

@@ -6,8 +6,6 @@ import random
 import shutil
 import threading
 
-import pytest
-
 from load import USERS, Load, check
 from relay import Relay
 from outages import assert_no_takeover
@@ -22,7 +20,6 @@ def started(s, *members):
     return s.members.values()
 
 
-@pytest.mark.slow
 def test_two_masters_die_one_after_the_other():
     print("ROOST_SEED", SEED)
     rng = random.Random(SEED)
@@ -49,7 +46,6 @@ def test_two_masters_die_one_after_the_other():
         check(s, [load], SEED)
 
 
-@pytest.mark.slow
 def test_hand_overs_among_three():
     """Orderly ones refuse nothing; the others follow the new master."""
     print("ROOST_SEED", SEED)
@@ -105,7 +101,6 @@ def memory_kb(member):
         return next(int(line.split()[1]) for line in f if line.startswith("VmRSS"))
 
 
-@pytest.mark.slow
 def test_a_remote_member_costs_nobody_anything():
     print("ROOST_SEED", SEED)
     with Server(3, {"sync_remote": "backenda3", "lease_ms": 1000}) as s:

@@ -45,7 +45,6 @@ def wait_for_objection(d, why):
     assert "driver.rollcall.admitted" not in said(d) and "driver.role.changed" not in said(d)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("count, mode", [(2, "sync"), (3, "async")])
 def test_any_member_restarts_under_load(count, mode):
     with server(count, sync_mode=mode) as s:

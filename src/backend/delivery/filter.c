@@ -291,7 +291,7 @@ static bool find_spam_script(struct filter *f, const struct sieve_script *script
 
 	scripts_r[SCRIPT_BEFORE] = folder_of_user(f->user).n > 0 ? NULL
 	                                                         : scripts_of_operator(f->backend, SCRIPT_BEFORE, &key);
-	scripts_r[SCRIPT_OWN] = spam_script(f->user, &f->scratch, &f->why);
+	scripts_r[SCRIPT_OWN] = spam_script(f->backend->cfg, f->user, &f->scratch, &f->why);
 	scripts_r[SCRIPT_AFTER] = NULL;
 	return scripts_r[SCRIPT_OWN] != NULL;
 }

@@ -2,13 +2,14 @@
 #include "spam.h"
 
 #include "mime_syntax.h"
+#include "names.h"
 #include "outbox_job.h"
 #include "registry.h"
 #include "sender_lists.h"
 
 #define MAX_FROM_FIELD 4096 /* bytes that are examined */
 #define USERS_SPAM_SCRIPT \
-	"require [\"fileinto\", \"mailbox\", \"special-use\"]; fileinto :specialuse \"\\\\Junk\" :create \"Junk\";"
+	"require [\"fileinto\", \"mailbox\", \"special-use\"]; fileinto :specialuse \"\\\\Junk\" :create \"%s\";"
 #define FOLDERS_SPAM_SCRIPT "require \"imap4flags\"; addflag \"$Junk\";"
 
 static void add_claimed_sender(struct buffer *to, const struct mime_address *address)
@@ -59,9 +60,18 @@ static void free_spam_script(void *arg)
 	sieve_script_free(&script);
 }
 
-const struct sieve_script *spam_script(struct bytes user, struct arena *a, struct fault *why)
+/* Without `altnamespace`, the name Junk alone means a shared folder. */
+static const char *users_spam_script(const struct config *config, struct arena *a)
 {
-	const char *text = folder_of_user(user).n > 0 ? FOLDERS_SPAM_SCRIPT : USERS_SPAM_SCRIPT;
+	const struct names names = names_of(config, BYTES_NONE, false);
+
+	return arena_printf(a, USERS_SPAM_SCRIPT, names.alt ? "Junk" : arena_printf(a, "INBOX%cJunk", names.sep));
+}
+
+const struct sieve_script *spam_script(const struct config *config, struct bytes user, struct arena *a,
+                                       struct fault *why)
+{
+	const char *text = folder_of_user(user).n > 0 ? FOLDERS_SPAM_SCRIPT : users_spam_script(config, a);
 	struct sieve_script *script = sieve_compile(bytes_of(text), SIEVE_ALL_EXTENSIONS, why);
 
 	if (script != NULL)

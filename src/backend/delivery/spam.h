@@ -21,6 +21,7 @@ struct spam_facts spam_facts_of(const struct config *config, struct bytes messag
 /* USER may be a FOLDER_USER (outbox_job.h). */
 bool spam_is_for(const struct spam_facts *facts, struct bytes user);
 /* The script that runs on spam instead of USER's own. It lives as long as A. NULL with WHY. */
-const struct sieve_script *spam_script(struct bytes user, struct arena *a, struct fault *why);
+const struct sieve_script *spam_script(const struct config *config, struct bytes user, struct arena *a,
+                                       struct fault *why);
 
 #endif

@@ -1,5 +1,6 @@
 /* filter_mailbox.c - the mailbox that a script means. By name it may be anywhere; by id or special use it is one of the
  * user's own on this server. */
+#include "acl_inherit.h"
 #include "filter_private.h"
 #include "mail_metadata.h"
 #include "mailbox_op.h"
@@ -197,7 +198,7 @@ bool filter_find(struct filter *f, const struct sieve_mailbox *wanted, struct fi
 	return access_grants(MAY_FILE, m_r->rights);
 }
 
-/* As CREATE does it: by the rights, and with the ACL, of the nearest mailbox above. */
+/* As CREATE does it: the nearest mailbox above must allow it. */
 static void want_created(struct filter *f, const struct sieve_mailbox *wanted)
 {
 	const struct bytes name = internal_name_of(f, wanted->name, true);
@@ -214,8 +215,12 @@ static void want_created(struct filter *f, const struct sieve_mailbox *wanted)
 	if (a == NULL || a->state != ABSENT_NOWHERE || at.n == 0 || !access_grants(MAY_CREATE_BELOW, above.rights) ||
 	    f->lacks_groups || !names_is_canonical(bytes_from(name, at.n)))
 		return;
+	acl = acl_inherit(f->backend->cfg, SHOWN_BY_ALTNAMESPACE, name, (struct acl_parent){ at, acl }, f->kept);
+	/* The script could not use a folder beside another user's INBOX. */
+	if (!a->is_own && !mail_may(&f->as, MAY_FILE, name, acl))
+		return;
 	a->state = ABSENT_TO_CREATE;
-	a->acl = arena_copy(f->kept, acl);
+	a->acl = acl;
 	if (!names_is_below(name, f->decision.inbox) || !special_use_parse(wanted->special_use, &a->uses))
 		a->uses = 0;
 }

@@ -195,7 +195,8 @@ const struct cli_command roost_folder_create = {
 	.summary = "Create a shared folder, or one of a user",
 	.operands = "FOLDER [SERVER]",
 	.description = "Creates FOLDER, on SERVER if you name one. Nobody has rights in a new shared folder until you "
-	               "grant them with `roost acl set`. A user's folder gets the rights of the folder above it.",
+	               "grant them with `roost acl set`. A user's folder gets the rights of the folder below which "
+	               "they see it. One beside their INBOX is private.",
 	.example = "roost folder create Projects\n"
 	           "roost folder create --user fred Invoices",
 	.options = OPTIONS(OPTION_FOLDER_OWNER,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "account.h"
+#include "acl_inherit.h"
 #include "alloc.h"
 #include "collection_rights.h"
 #include "dav_path.h"
@@ -72,7 +73,8 @@ static bool add_to_account(void *arg, struct bytes name, struct bytes location, 
 			return true;
 		*(is_book ? &a->has_contacts : &a->has_mail) = true;
 		a->is_read_only = a->is_read_only && (rights & JMAP_RIGHTS_TO_CHANGE) == 0;
-		if (names_is_user_root(name))
+		/* A mailbox that inherits nothing would be hidden from its creator. */
+		if (names_is_user_root(name) && acl_inherits_beside_inbox(w->names.config))
 			a->may_create_at_top = (rights & ACL_CREATE) != 0;
 	}
 	if (a->server == NULL)

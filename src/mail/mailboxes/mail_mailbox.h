@@ -6,19 +6,21 @@
 #ifndef ROOST_MAIL_MAILBOXES_MAIL_MAILBOX_H
 #define ROOST_MAIL_MAILBOXES_MAIL_MAILBOX_H
 
+#include "acl_inherit.h"
 #include "mail_access.h"
 
 struct mail_new_mailbox {
 	struct bytes name;
 	struct bytes special_use; /* such as "\\Sent"; may be empty */
 	size_t partition;         /* PARTITION_NONE: placement.h decides. Only administrators may choose another one */
+	enum shown_tree tree;     /* in which the client has placed it */
 	bool is_private;          /* for administrators: only the owner, if there is one, gets rights */
 	bool with_parents;        /* missing levels above it are created first, except an INBOX */
 	bool may_precede_record;  /* the caller needs it only on this server, so the directory may learn of it later */
 };
-/* The right to create a mailbox and its ACL come from the nearest mailbox above it, on whichever server that is.
- * Only administrators create an INBOX or the top of a shared tree. Errors: EXISTS,
- * CANNOT, BAD_SPECIAL_USE, OVER_QUOTA. */
+/* The right to create a mailbox comes from the nearest mailbox above it, on whichever server that is, and its ACL from
+ * acl_inherit(). Only administrators create an INBOX or the top of a shared tree. Errors: EXISTS, CANNOT,
+ * BAD_SPECIAL_USE, OVER_QUOTA. */
 void mail_create(const struct mail_user *u, const struct mail_new_mailbox *m, mail_done_fn *done);
 
 /* The mailboxes below NAME remain. An INBOX is deleted with all mailboxes below it, and only by an administrator.

@@ -25,6 +25,7 @@ struct mailbox_call {
 
 	struct { /* create_check() */
 		struct bytes name, above;
+		enum shown_tree tree; /* the caller may set it */
 		bool is_rename;
 		bool has_parent;         /* ABOVE is a mailbox. Otherwise it is the top level */
 		bool exists, is_visible; /* NAME is on this server, and the user may know that */

@@ -101,7 +101,11 @@ static bool decide_creation(struct mailbox_call *c, const struct bytes *acl)
 	if (acl == NULL && !check_new_owner(names, c->target.name, &why))
 		return mail_fail(c->error, MAIL_CANNOT, "%s", why.what);
 	c->target.has_parent = acl != NULL;
-	c->target.acl = acl != NULL ? acl_entries(*acl) : first_acl(c, false);
+	if (acl != NULL)
+		c->target.acl = acl_inherit(names->config, c->target.tree, c->target.name,
+		                            (struct acl_parent){ c->target.above, *acl }, &c->call.arena);
+	else
+		c->target.acl = first_acl(c, false);
 	return c->target.allowed(c);
 }
 
@@ -286,6 +290,7 @@ void mail_create(const struct mail_user *u, const struct mail_new_mailbox *m, ma
 
 	x->special_use = arena_copy(&x->c.call.arena, m->special_use);
 	x->partition = m->partition;
+	x->c.target.tree = m->tree;
 	x->is_private = m->is_private;
 	x->with_parents = m->with_parents;
 	x->may_precede_record = m->may_precede_record;

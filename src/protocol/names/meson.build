@@ -1,5 +1,6 @@
 layer_sources += files(
   'acl.c',
+  'acl_inherit.c',
   'acl_letters.c',
   'acl_words.c',
   'collection_rights.c',

@@ -57,6 +57,18 @@ bool names_has_no_inferiors(const struct names *n, struct bytes internal)
 	       bytes_equal_str(without_alt_levels(levels, '.'), "INBOX");
 }
 
+bool names_is_below_in_alt_tree(struct bytes name, struct bytes above)
+{
+	const struct bytes top = names_top(above);
+
+	if (!names_is_user_root(top))
+		return true;
+	if (above.n == top.n)
+		return bytes_starts(bytes_from(name, top.n), BYTES_LIT(".INBOX."));
+	/* A folder with the name INBOX is shown below "Alt Folders", without the mailboxes below that name. */
+	return !bytes_equal_str(without_alt_levels(bytes_from(above, top.n + 1), '.'), "INBOX");
+}
+
 void names_parent_of_children(const struct names *n, struct bytes internal, struct buffer *to)
 {
 	const struct bytes top = names_top(internal);

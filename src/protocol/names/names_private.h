@@ -22,5 +22,7 @@ struct bytes names_split_domain(struct bytes internal, struct bytes *domain_r);
 bool names_take_shown_domain(const struct names *n, struct bytes *top, struct buffer *to);
 /* Append what follows TOP in the external name of a mailbox in DOMAIN. */
 void names_show_domain(const struct names *n, struct bytes top, struct bytes domain, struct buffer *to);
+/* Whether NAME, which is below the internal name ABOVE, is shown there too when its owner has `altnamespace`. */
+bool names_is_below_in_alt_tree(struct bytes name, struct bytes above);
 
 #endif

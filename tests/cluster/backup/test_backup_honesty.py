@@ -109,26 +109,26 @@ def limit_metadata(w, size):
 def test_an_interrupted_user_restore_shares_nothing_and_is_finished_by_the_next(w, tmp_path):
     bob = w.at("bob")
     must(bob, "SETACL INBOX fred lr")
-    for name in "Diary", "Diary/Old":
+    for name in "INBOX/Diary", "INBOX/Diary/Old":
         fill(bob, name, 2)
         must(bob, f"DELETEACL {name} fred")
-    must(bob, f'SETMETADATA Diary (/shared/comment "{"x" * 2000}")')
+    must(bob, f'SETMETADATA INBOX/Diary (/shared/comment "{"x" * 2000}")')
     roost("backup", tmp_path, w.b)
-    must(bob, "DELETE Diary")
+    must(bob, "DELETE INBOX/Diary")
     restore = "restore", "--from", tmp_path, "--user", "bob", "-C", w.config
     limit_metadata(w, 1024)
-    assert "stopped at user.bob.Diary and is incomplete" in roost(*restore, status=1)
-    assert bob.cmd("STATUS Diary (MESSAGES)")[1].startswith("NO")
+    assert "stopped at user.bob.INBOX.Diary and is incomplete" in roost(*restore, status=1)
+    assert bob.cmd("STATUS INBOX/Diary (MESSAGES)")[1].startswith("NO")
     limit_metadata(w, 3000)
-    assert "user.bob.Diary was created: 2 of 2" in roost(*restore)
-    assert list(rights(bob, "Diary")) == ["bob"] and count_of(bob, "Diary") == count_of(bob, "Diary/Old") == "2"
+    assert "user.bob.INBOX.Diary was created: 2 of 2" in roost(*restore)
+    assert list(rights(bob, "INBOX/Diary")) == ["bob"] and count_of(bob, "INBOX/Diary") == count_of(bob, "INBOX/Diary/Old") == "2"
     assert "restoring" not in "".join(must(bob, 'LIST "" *'))
     # As a run leaves it that ends right after it has created the INBOX, but with a new account.
     must(w.admin, "DELETE user/bob")
     must(w.admin, "CREATE user/bob backendb")
     restore += "--as", "bob"
     roost(*restore)
-    assert rights(w.admin, "user/bob")["fred"] == "lr" and "fred" not in rights(w.admin, "user/bob/Diary")
+    assert rights(w.admin, "user/bob")["fred"] == "lr" and "fred" not in rights(w.admin, "user/bob/INBOX/Diary")
     must(w.admin, "DELETEACL user/bob fred")
     assert "user.bob: its rights differ" in roost(*restore)
     assert "fred" not in rights(w.admin, "user/bob")

@@ -56,8 +56,8 @@ def test_a_user_restore_can_be_interrupted_at_every_command(tmp_path):
         admin, bob = m.raw().login("admin"), m.raw().login("bob")
         for command in "SETACL INBOX anyone lr", "SETACL INBOX -fred r":
             must(bob, command)
-        fill(bob, "Diary", 2)
-        for command in "DELETEACL Diary anyone", "DELETEACL Diary -fred", 'SETMETADATA Diary (/shared/comment "private matters")':
+        fill(bob, "INBOX/Diary", 2)
+        for command in "DELETEACL INBOX/Diary anyone", "DELETEACL INBOX/Diary -fred", 'SETMETADATA INBOX/Diary (/shared/comment "private matters")':
             must(bob, command)
         original = tree(admin)
         roost("backup", tmp_path, m.first)

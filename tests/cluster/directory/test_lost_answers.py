@@ -22,7 +22,7 @@ class AnswerHolder(Relay):
         return data
 
 
-@pytest.mark.parametrize("name, mailbox, recipient", [("user/bob", "user.bob", "bob"), ("user/ann/Work", "user.ann.Work", "ann+Work")])
+@pytest.mark.parametrize("name, mailbox, recipient", [("user/bob", "user.bob", "bob"), ("user/ann/Work/New", "user.ann.Work.New", "ann+Work/New")])
 def test_a_new_mailbox_keeps_the_mail_that_arrived_before_the_answer_was_lost(name, mailbox, recipient):
     s = Site(["ann", "bob"])
     with contextlib.closing(AnswerHolder(s.m.mupdate_port)) as relay:
@@ -30,7 +30,8 @@ def test_a_new_mailbox_keeps_the_mail_that_arrived_before_the_answer_was_lost(na
         try:
             s.start()
             s.create("ann")
-            must(s.at("ann"), "SETACL INBOX anyone p")
+            for command in "CREATE Work", "SETACL Work anyone p":
+                must(s.at("ann"), command)
             relay.mailbox, creator = mailbox.encode(), s.at("admin", s.a)
             creator.send(f"a CREATE {name}\r\n")
             wait_for(lambda: relay.holds, "the directory has answered")

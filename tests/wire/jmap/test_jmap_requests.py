@@ -68,9 +68,8 @@ def test_accounts_follow_rights(jmap_cluster, user, new_user):
     other.imap(f"SETACL Work {user.name} lrsi")
     assert not user.session()["accounts"][other.account]["isReadOnly"] and user.session()["state"] != s["state"]
 
-    assert not account["accountCapabilities"][MAIL]["mayCreateTopLevelMailbox"]
     other.imap(f"SETACL INBOX {user.name} lrk")
-    assert user.session()["accounts"][other.account]["accountCapabilities"][MAIL]["mayCreateTopLevelMailbox"]
+    assert not user.session()["accounts"][other.account]["accountCapabilities"][MAIL]["mayCreateTopLevelMailbox"]
 
     other.imap(f"DELETEACL INBOX {user.name}")
     other.imap(f"DELETEACL Work {user.name}")

@@ -20,7 +20,7 @@ bool folder_plan_read(struct call *c, struct folder_tree *t, const struct folder
                       struct folder_plan *p_r);
 /* Check P against the rest of the tree and the user's rights. False: it is refused. */
 bool folder_plan_check(struct call *c, struct folder_tree *t, const struct folder *old, const struct folder_plan *p);
-/* The folder whose ACL a mailbox at P's place inherits, and which must allow it. NULL if the user cannot see it. */
+/* The folder that must allow a mailbox at P's place. NULL if the user cannot see it. */
 const struct folder *folder_plan_above(const struct folder_tree *t, const struct folder_plan *p);
 
 #endif

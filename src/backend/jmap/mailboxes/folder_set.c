@@ -106,15 +106,29 @@ static bool follow_folder_plan(struct call *c, struct folder_tree *t, const stru
 
 /* ---- creating ---- */
 
-/* A new mailbox inherits the ACL of ABOVE, which a given shareWith then changes. */
-static bool plan_first_sharing(struct call *c, struct folder_tree *t, const struct folder *above, json_t *given,
+/* A given shareWith changes the ACL with which the new mailbox F starts. */
+static bool plan_first_sharing(struct call *c, struct folder_tree *t, const struct folder *f, json_t *given,
                                struct sharing_plan *sharing_r)
 {
-	json_t *wanted = json_object_get(given, "shareWith"), *inherited = call_keep(c, folder_sharees(t, above->acl));
+	json_t *wanted = json_object_get(given, "shareWith"), *inherited = call_keep(c, folder_sharees(t, f->acl));
 
-	if (jmap_is_null(wanted) && !mail_may(&c->task.user, MAY_ADMINISTER, above->name, above->acl))
+	if (jmap_is_null(wanted) && !mail_may(&c->task.user, MAY_ADMINISTER, f->name, f->acl))
 		wanted = NULL;
-	return sharing_plan_make(c, t, above, inherited, wanted != NULL ? wanted : inherited, sharing_r);
+	return sharing_plan_make(c, t, f, inherited, wanted != NULL ? wanted : inherited, sharing_r);
+}
+
+/* The response has to describe the new mailbox, so its creator must be able to see it. */
+static bool check_new_folder(struct call *c, struct folder_tree *t, const struct folder_plan *p, json_t *given)
+{
+	struct folder planned = { .name = p->name };
+	struct sharing_plan sharing;
+
+	if (!folder_plan_check(c, t, NULL, p))
+		return false;
+	planned.acl = folder_first_acl(t, folder_plan_above(t, p), p->name, &t->scratch);
+	if (!mail_may(&c->task.user, MAY_LIST, planned.name, planned.acl))
+		return jmap_refuse(c, "forbidden", "only the owner could see a new mailbox there");
+	return plan_first_sharing(c, t, &planned, given, &sharing);
 }
 
 /* A setting that is refused now does not undo the creation: the response has the mailbox's actual properties. */
@@ -164,14 +178,12 @@ json_t *folder_create(struct call *c, unsigned object, json_t *given)
 {
 	const bool was_done = call_was_done(c, (struct call_place){ object, FOLDER_SET_NAME });
 	struct folder_tree *t = tree_for_change(c, given);
-	struct sharing_plan sharing;
 	const struct folder *f;
 	struct folder_plan p;
 
 	if (t == NULL || !folder_plan_read(c, t, NULL, given, &p))
 		return NULL;
-	if (!was_done && (!folder_plan_check(c, t, NULL, &p) ||
-	                  !plan_first_sharing(c, t, folder_plan_above(t, &p), given, &sharing)))
+	if (!was_done && !check_new_folder(c, t, &p, given))
 		return NULL;
 	if (!folder_step_create(c, object, p.name, special_use_text(t, p.use)))
 		return NULL;

@@ -20,9 +20,11 @@ static bool run_folder_step(struct call *c, unsigned object, enum folder_action 
 static void start_folder_create(struct mail_step *s, const struct mail_user *u, mail_done_fn *done)
 {
 	const struct folder_step_arguments *a = s->arg;
-	const struct mail_new_mailbox m = {
-		.name = a->name, .special_use = a->first, .partition = PARTITION_NONE, .may_precede_record = true
-	};
+	const struct mail_new_mailbox m = { .name = a->name,
+		                            .special_use = a->first,
+		                            .partition = PARTITION_NONE,
+		                            .tree = SHOWN_BESIDE_INBOX,
+		                            .may_precede_record = true };
 
 	mail_create(u, &m, done);
 }

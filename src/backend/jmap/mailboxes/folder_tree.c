@@ -5,6 +5,7 @@
 #include <xxhash.h>
 
 #include "arena_grow.h"
+#include "acl_inherit.h"
 #include "folder_label.h"
 #include "mail_metadata.h"
 #include "mailbox_tree.h"
@@ -103,6 +104,13 @@ static const char *placeholder_id(struct folder_tree *t, const struct folder *f)
 	                    (unsigned long long)hash.low64);
 }
 
+struct bytes folder_first_acl(const struct folder_tree *t, const struct folder *above, struct bytes name,
+                              struct arena *a)
+{
+	return acl_inherit(t->owner.config, SHOWN_BESIDE_INBOX, name, (struct acl_parent){ above->name, above->acl },
+	                   a);
+}
+
 /* The folder NAME, which becomes a placeholder if the walk has not found it. */
 static struct folder *folder_at_level(struct tree_loader *l, struct bytes name)
 {
@@ -117,7 +125,7 @@ static struct folder *folder_at_level(struct tree_loader *l, struct bytes name)
 	(void)map_put(&t->by_id, bytes_of(f->id), f);
 	t->placeholder_count++;
 	above = f->parent != NULL ? f->parent : folder_by_name(t, t->root);
-	f->acl = above != NULL ? above->acl : BYTES_NONE;
+	f->acl = above != NULL ? folder_first_acl(t, above, name, &t->arena) : BYTES_NONE;
 	f->rights = mail_rights(&l->call->task.user, name, f->acl) & ACL_CREATE;
 	return f;
 }

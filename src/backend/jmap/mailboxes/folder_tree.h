@@ -23,7 +23,7 @@ struct folder {
 	struct bytes label;    /* its last level in UTF-8 */
 	struct folder *parent; /* NULL: it is at the top */
 	mailbox_id_t mailbox;  /* 0: a placeholder */
-	struct bytes acl;      /* of a placeholder: that of the nearest mailbox above it in the tree, or empty */
+	struct bytes acl;      /* of a placeholder: the ACL that a new mailbox would get there */
 	acl_rights_t rights;   /* the user's, less those that JMAP cannot use here */
 	unsigned uses;         /* enum special_use, as the owner has them */
 	const char *role;      /* from folder_role_named(), so pointers can be compared; NULL: none */
@@ -56,6 +56,9 @@ const struct folder *folder_by_name(const struct folder_tree *t, struct bytes na
 const struct folder *folder_by_mailbox(const struct folder_tree *t, mailbox_id_t mailbox);
 /* The internal name of the child LEVEL of PARENT, which is NULL for the top of a user's tree. It is in t->scratch. */
 struct bytes folder_child_name(struct folder_tree *t, const struct folder *parent, struct bytes level);
+/* The ACL that the new mailbox NAME gets. ABOVE is its parent, or the inbox if it has none. It is allocated in A. */
+struct bytes folder_first_acl(const struct folder_tree *t, const struct folder *above, struct bytes name,
+                              struct arena *a);
 
 /* The role that is spelled TEXT, and in *USE_R its special use or 0; NULL if there is none. */
 const char *folder_role_named(struct bytes text, unsigned *use_r);

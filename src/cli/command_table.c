@@ -85,12 +85,12 @@ static const struct cli_command *const domain_commands[] = {
 
 extern const struct cli_command
 	roost_folder, roost_folder_create, roost_folder_delete, roost_folder_rename, roost_folder_list, roost_acl,
-	roost_acl_show, roost_acl_set, roost_acl_remove, roost_group, roost_group_create, roost_group_delete,
-	roost_group_add, roost_group_remove, roost_group_list, roost_group_show;
+	roost_acl_list, roost_acl_show, roost_acl_set, roost_acl_remove, roost_group, roost_group_create,
+	roost_group_delete, roost_group_add, roost_group_remove, roost_group_list, roost_group_show;
 static const struct cli_command *const sharing_commands[] = {
 	&roost_folder, &roost_folder_create, &roost_folder_delete, &roost_folder_rename, &roost_folder_list, &roost_acl,
-	&roost_acl_show, &roost_acl_set, &roost_acl_remove, &roost_group, &roost_group_create, &roost_group_delete,
-	&roost_group_add, &roost_group_remove, &roost_group_list, &roost_group_show, NULL
+	&roost_acl_list, &roost_acl_show, &roost_acl_set, &roost_acl_remove, &roost_group, &roost_group_create,
+	&roost_group_delete, &roost_group_add, &roost_group_remove, &roost_group_list, &roost_group_show, NULL
 };
 
 extern const struct cli_command

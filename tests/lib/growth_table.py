@@ -39,7 +39,9 @@ LISTS = """
     GET /<missing-users|quarantine|standby|script-failures|mailboxes/one.example!user.ann>
     roost <status|graphs|history|audit|top|queue|archive status|sieve failing>
     roost <admin|domain|token|session|partition|quarantine|standby|queue> list
-    roost <alias|quota|folder> list --domain one.example
+    roost <alias|quota|folder|acl> list --domain one.example
+    roost acl list --user $ann
+    GET /rights?<user=$ann|domain=one.example>
     roost user <blocked|missing|jobs|search flintstone|search --rooms|search --domain one.example|list --search flintstone>
     roost mailbox <find one.example!user.ann|list backendb>
     roost undelete --users --list --limit $page
@@ -231,6 +233,7 @@ SECTIONS = [
     rows("GET /users?limit=$page&q=user", "`total` counts all matches"),
     rows("GET /users?limit=$page&sort=<used|last_login>", "no index has these figures, because deliveries and logins would have to update it"),
     rows("GET /<mailboxes|folders|quotas>?q=nobody", "no index has the parts of mailboxes' names"),
+    rows("<roost acl list|GET /rights?limit=$page>", "no index has the folders that users have shared"),
     rows("""roost user <gather|rebind> --all
             POST /gather
             POST /source-rebinds {"all": true}

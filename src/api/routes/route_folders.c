@@ -64,6 +64,20 @@ static json_t *get_rights(struct api_call *call)
 	return entries;
 }
 
+static json_t *get_users_rights(struct api_call *call)
+{
+	json_t *options = json_array(), *result, *entries;
+
+	route_add_option(options, "--user", api_text(call, "user"));
+	route_add_option(options, "--domain", route_listed_domain(call));
+	if (api_can_run_page(call))
+		return api_run_page(call, options);
+	result = api_run_with(call, call->route->command, options, NULL, NULL);
+	entries = json_incref(json_object_get(result, call->route->list));
+	json_decref(result);
+	return entries;
+}
+
 static const char *grantee(struct api_call *call, const char *text)
 {
 	const char *who = text + (text[0] == '-');
@@ -126,6 +140,17 @@ const struct api_route folders_routes[] = {
 	  .inputs = API_INPUTS(INPUT_FOLDER),
 	  .result = "{identifier:string rights:string preset:string|null}", .page_key = "identifier",
 	  .command = "acl show", .list = "acl", .handle = get_rights },
+	{ "GET", "/rights", "listUsersRights", "List who has rights in users' folders",
+	  .description = "Lists the entries of users' mail folders, except the owner's own. `reads` is true if the entry "
+	                 "allows reading, and no denial for the same name or for `anyone` overrides it. `same_as_inbox` is "
+	                 "true if the owner's INBOX has the same entry now, and null for the INBOX itself.",
+	  .scope = "rights", .role = API_DOMAIN_ADMIN,
+	  .inputs = API_INPUTS(INPUT_DOMAIN_FILTER,
+		{ "user", .help = "List only this user's folders.", .resolve = user_with_inbox }),
+	  .result = "{folder:string server:string identifier:string rights:string preset:string|null reads:boolean "
+	            "same_as_inbox:boolean|null}",
+	  .page_key = "folder identifier",
+	  .command = "acl list", .list = "entries", .handle = get_users_rights },
 	{ "PUT", "/folders/{folder}/rights/{identifier}", "setRights", "Grant or deny rights in a folder",
 	  .scope = "rights", .role = API_DOMAIN_ADMIN,
 	  .inputs = API_INPUTS(INPUT_FOLDER,

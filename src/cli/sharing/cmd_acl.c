@@ -13,14 +13,6 @@
 
 /* ---- show ---- */
 
-static const char *letters_of(struct folder_admin *f, acl_rights_t rights)
-{
-	struct buffer letters = { 0 };
-
-	acl_rights_write(&letters, rights);
-	return arena_adopt_str(f->arena, &letters);
-}
-
 struct acl_command {
 	struct folder_admin *f;
 	struct registry_remote *registry;
@@ -44,7 +36,8 @@ static bool run_acl_show(const struct args *a, struct fault *why)
 	printer_field(out, "folder", cell_str(folder_display(f, name)));
 	printer_list(out, "acl", columns);
 	for (struct bytes rest = buffer_bytes(&f->acl); acl_next_with(a->config, &rest, &who, &rights);)
-		PRINTER_ROW(out, cell_text(who), cell_str(letters_of(f, rights)), cell_str(acl_word_of_rights(rights)));
+		PRINTER_ROW(out, cell_text(who), cell_str(folder_letters(f, rights)),
+		            cell_str(acl_word_of_rights(rights)));
 	if (f->acl.n == 0)
 		printer_text(out, "nobody has rights in %s\n", folder_display(f, name));
 	return true;
@@ -180,7 +173,7 @@ static bool change_entry(struct acl_command *c, struct bytes name, const char *i
                          struct fault *why)
 {
 	struct folder_admin *f = c->f;
-	const char *who = folder_quote(f, bytes_of(identifier)), *letters = letters_of(f, rights);
+	const char *who = folder_quote(f, bytes_of(identifier)), *letters = folder_letters(f, rights);
 
 	if (rights == 0 ? !folder_run(f, "DELETEACL", name, who, why)
 	                : !folder_run(f, "SETACL", name, arena_printf(f->arena, "%s %s", who, letters), why))
@@ -250,7 +243,8 @@ const struct cli_command roost_acl = {
 	.summary = "Show and change the rights in a folder",
 	.description = "Rights are granted to a user, to `group:NAME`, or to `anyone`.",
 	.example = "roost acl set Projects group:staff write\n"
-	           "roost acl show Projects",
+	           "roost acl show Projects\n"
+	           "roost acl list --user fred",
 	.manual = "sharing.md",
 };
 

@@ -62,6 +62,14 @@ const char *folder_display(struct folder_admin *f, struct bytes name)
 	return external_name(f, name, true);
 }
 
+const char *folder_letters(struct folder_admin *f, acl_rights_t rights)
+{
+	struct buffer letters = { 0 };
+
+	acl_rights_write(&letters, rights);
+	return arena_adopt_str(f->arena, &letters);
+}
+
 const char *folder_quote(struct folder_admin *f, struct bytes text)
 {
 	struct buffer quoted = { 0 };

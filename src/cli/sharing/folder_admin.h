@@ -39,6 +39,7 @@ struct folder_admin *folder_admin_new(const struct args *a);
 bool folder_parse(struct folder_admin *f, const char *typed, struct bytes *name_r, struct fault *why);
 /* The complete name of the folder NAME, in UTF-8. */
 const char *folder_display(struct folder_admin *f, struct bytes name);
+const char *folder_letters(struct folder_admin *f, acl_rights_t rights);
 
 /* The mailboxes for which FILTER returns true. It also gets those that are not for mail. */
 typedef bool folder_filter_fn(void *arg, struct bytes name, struct bytes acl);

@@ -1,5 +1,6 @@
 layer_sources += files(
   'cmd_acl.c',
+  'cmd_acl_list.c',
   'cmd_folder.c',
   'cmd_group.c',
   'folder_admin.c',

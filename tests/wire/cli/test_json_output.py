@@ -164,6 +164,10 @@ def test_sharing(site):
     assert result(site, "acl", "set", "team", "ann", "read") == {"changed": [{"folder": "team", "identifier": "ann", "rights": "lrs"}]}
     assert result(site, "acl", "show", "team") == {"folder": "team", "acl": [{"identifier": "ann", "rights": "lrs", "name": "read"}]}
     assert pick(result(site, "acl", "remove", "team", "ann")["changed"], "identifier", "rights") == [("ann", "")]
+    result(site, "acl", "set", "user/ann", "anyone", "read")
+    assert result(site, "acl", "list", "--user", "ann") == {"entries": [
+        {"identifier": "anyone", "rights": "lrs", "preset": "read", "reads": True, "same_as_inbox": None, "server": "roost", "folder": "user/ann"}]}
+    result(site, "acl", "remove", "user/ann", "anyone")
     assert result(site, "folder", "delete", "team") == {"deleted": [{"name": "team"}]}
 
 

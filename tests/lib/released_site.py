@@ -3,12 +3,14 @@ import contextlib
 import getpass
 import json
 import re
+import shutil
 from pathlib import Path
 
 import dav
 import released_cluster
 import released_layout
 from authenticator import Person
+from machines import Machine
 from roost import PASSWORD, Murder
 from tools import roost, write_admin_config
 
@@ -16,6 +18,11 @@ USERS = ["ann", "bob"]  # on backenda and backendb. Their logins are in the regi
 # The rest does not describe 0.3.0. Only 0.4.0 has LEDGER_USER and the killed member.
 FACTOR_USER, LEDGER_USER = "cleo", "dan"  # on backenda, which was stopped in order, and on backendb, which was killed
 ORIGINAL_HOST, ORIGINAL_DIR = "mail.example.org", Path("/dev/shm/roost-released-site")  # as the backups name them
+
+
+def revision(folder):
+    """The revision of the plan that the setup directory FOLDER has."""
+    return json.loads((folder / ".revision").read_text())
 
 
 class ReleasedSite(Murder):
@@ -59,6 +66,13 @@ class ReleasedSite(Murder):
 
     def setup(self, *options):
         return roost("setup", "--dir", self.path / "setup", "--files-only", *options)
+
+    def machine(self, name):
+        """It has no role in the plan, and reaches this cluster's directory. Its .setup is a copy of the setup directory NAME."""
+        machine = Machine(ORIGINAL_HOST)
+        machine.setup = shutil.copytree(self.path / name, machine.etc / "setup")
+        shutil.copy(self.config, machine.etc / "admin.conf")
+        return machine
 
     def bin(self):
         return json.loads(self.tool("undelete", "ann", "--list", "--all", "--items", "--json"))["items"]

@@ -43,8 +43,7 @@ from authenticator import App, Passkey  # noqa: E402
 from backed_up import saved_contents  # noqa: E402
 from queue_copies import CopyingHost  # noqa: E402
 from registry import connect, wait_for_copies, wait_for_wall  # noqa: E402
-from released_plan import Machine, revision  # noqa: E402
-from released_site import FACTOR_USER, LEDGER_USER, ORIGINAL_DIR, ORIGINAL_HOST, USERS, ReleasedSite  # noqa: E402
+from released_site import FACTOR_USER, LEDGER_USER, ORIGINAL_DIR, ORIGINAL_HOST, USERS, ReleasedSite, revision  # noqa: E402
 from roost import PASSWORD, ROOST, ROOT, scram_line, status, wait_for  # noqa: E402
 from tools import roost  # noqa: E402
 from traces import contents  # noqa: E402
@@ -147,12 +146,13 @@ def add_ledger_image(m):
 
 def share_plan(m):
     """`setup` gets the revision that the directory has, and `setup-behind` is the copy of a host that has missed it."""
-    machine = Machine(m, m.path / "setup")
+    machine = m.machine("setup")
     machine.roost("setup", "--add-host", "b.test")
     shutil.copytree(machine.setup, m.path / "setup-behind")
     machine.roost("setup", "--spf-include", "example.net")
     shutil.rmtree(m.path / "setup")
-    machine.setup.rename(m.path / "setup")
+    shutil.copytree(machine.setup, m.path / "setup")
+    shutil.rmtree(machine.root)
     with contextlib.closing(connect(m)) as registry:
         assert registry.get("site/plan")["sealed"]
         assert registry.get("site/hosts")["serial"] == revision(m.path / "setup")["serial"] > revision(m.path / "setup-behind")["serial"]

@@ -21,8 +21,7 @@ from imap_source import mail
 from queue_copies import CopyingHost
 from registry import connect, wait_for_wall
 from released_imports import NAMES, SWITCHED, UNSWITCHED, Imports
-from released_plan import Machine, can_have_machines, revision
-from released_site import LEDGER_USER, ORIGINAL_DIR, ORIGINAL_HOST, USERS, ReleasedSite
+from released_site import LEDGER_USER, ORIGINAL_DIR, ORIGINAL_HOST, USERS, ReleasedSite, revision
 from roost import PASSWORD, ROOT, wait_for
 from tools import dump, roost, write_admin_config
 
@@ -259,17 +258,12 @@ def test_setup_keeps_the_sites_rules_and_adds_none(stored):
     assert [keys(f"c.test/{name}.conf") for name in ("frontend", "login", "backend-backenda3")] == old_keys
 
 
-def machine_that_is_behind(m):
-    if not can_have_machines():
-        pytest.skip("this test needs a mount namespace")
-    connect(m).close()
-    return Machine(m, m.path / "setup-behind")
-
-
 @SINCE_0_5_0
+@pytest.mark.skipif(os.geteuid() != 0, reason="a mount namespace needs root")
 def test_a_host_takes_the_sealed_plan_and_publishes_the_next(stored):
     m, shown = stored
-    machine, released = machine_that_is_behind(m.start()), revision(m.path / "setup")
+    connect(m.start()).close()
+    machine, released = m.machine("setup-behind"), revision(m.path / "setup")
     assert f"took revision {released['serial']} " in machine.roost("host", "serve", "--before-start")
     assert revision(machine.setup) == released
     assert "spf-include example.net" in settings(machine.setup / "plan")

@@ -57,4 +57,16 @@ static inline size_t fuzz_chunk(uint8_t byte)
 	return byte <= '0' ? SIZE_MAX : (size_t)(byte - '0') % 15 + 1;
 }
 
+/* Move the next CHUNK bytes of *IN to TO, as a read from a socket would. Returns their number, which is at most SIZE.
+ */
+static inline size_t fuzz_receive(struct bytes *in, size_t chunk, void *to, size_t size)
+{
+	const struct bytes piece = bytes_sub(*in, 0, chunk < size ? chunk : size);
+
+	if (piece.n > 0)
+		memcpy(to, piece.p, piece.n);
+	*in = bytes_from(*in, piece.n);
+	return piece.n;
+}
+
 #endif

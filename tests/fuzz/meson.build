@@ -3,13 +3,16 @@
 fuzz_targets = {
   'account_rules': ['base', 'accounts'],
   'api_request': ['base', 'api'],
+  'backend_writes': ['base', 'store', 'directory/session'],
   'bucket': ['base', 'objects', 'store'],
   'checkpoint': ['base', 'mime', 'imap', 'kv', 'store'],
   'attachment_text': ['base', 'mime', 'converter'],
   'collection': ['base', 'mail/collections'],
   'config': ['base'],
+  'dav_answers': ['base', 'cli'],
   'dav_request': ['base', 'dav'],
   'dns_reply': ['base', 'cli'],
+  'dovecot_acl': ['base', 'cli'],
   'entry': ['base', 'mime', 'imap', 'kv', 'store'],
   'etcd_answer': ['base', 'mupdate', 'net', 'auth', 'kv', 'admin', 'etcd', 'peer', 'directory'],
   'imip': ['base', 'mime', 'dav'],
@@ -67,9 +70,11 @@ fuzz_targets = {
   'filter_block': ['base', 'fulltext'],
   'search_text': ['base', 'mime', 'fulltext'],
   'short_forms': ['base', 'call', 'http', 'mta', 'pop3', 'postfix', 'trace'],
+  'sieve_answers': ['base', 'cli'],
   'sieve_parse': ['base', 'sieve'],
   'sieve_run': ['base', 'mime', 'sieve'],
   'sign_on_cookie': ['base', 'login'],
+  'smtp_answers': ['base', 'backend/outbox'],
   'source_values': ['base', 'sources'],
   'stream_ticket': ['base', 'objects', 'tokens'],
   'token': ['base', 'auth'],
@@ -80,6 +85,13 @@ fuzz_targets = {
   'vcard': ['base', 'dav', 'jmap'],
   'websocket': ['base', 'jmap'],
 }
+# The functions that a target replaces with its own __wrap_NAME.
+fuzz_wrapped = {
+  'api_request': ['command_run_embedded'],
+  'backend_writes': ['clock_wall_us'],
+  'dav_answers': ['http_client_send'],
+  'sieve_answers': ['connect', 'BIO_read', 'BIO_write'],
+}
 fuzz_main = static_library('fuzz_main', get_option('fuzz') ? 'stretch.c' : 'replay_main.c', include_directories: layer_visible_dirs_of['base'])
 fuzz_flags = get_option('fuzz') ? ['-fsanitize=fuzzer'] : []
 fuzz_before = get_option('fuzz') ? ['-runs=0'] : []
@@ -87,7 +99,10 @@ fixed_random = static_library('fixed_random', 'fixed_random.c', build_by_default
 fuzzers = []
 foreach name, layers : fuzz_targets
   dirs = []
-  deps = name == 'api_request' ? [declare_dependency(link_args: '-Wl,--wrap=command_run_embedded')] : []
+  deps = []
+  foreach function : fuzz_wrapped.get(name, [])
+    deps += declare_dependency(link_args: '-Wl,--wrap=' + function)
+  endforeach
   foreach f : layers
     dirs += layer_visible_dirs_of[f]
     deps += layer_dep_of[f]

@@ -321,7 +321,9 @@ bool sieve_remote_get(struct sieve_remote *r, struct bytes name, struct bytes *t
 
 	r->text = BYTES_NONE;
 	if (ok && map_get(&r->scripts, name) != NULL) {
-		buffer_addf(&command, "GETSCRIPT {%zu+}\r\n%.*s\r\n", name.n, BYTES_FMT(name));
+		buffer_addf(&command, "GETSCRIPT {%zu+}\r\n", name.n);
+		buffer_add(&command, name);
+		buffer_add_str(&command, "\r\n");
 		ok = ask_remote(r, buffer_bytes(&command), take_remote_text, why) &&
 		     (r->text.p != NULL ||
 		      fault_set(why, FAULT_CLIENT, "%s did not send the script's text", r->server->address));

@@ -301,7 +301,7 @@ def test_sharing_with_another_domain_is_named(team):
 
 
 def test_rights_in_files(team, tmp_path):
-    for name, acl in (".HR", '# staff\nuser=ann lrws :lookup\n"user=bob" l\n'), (".Open", "anyone lr\nuser=bob\n"), (".None", None):
+    for name, acl in (".HR", '# staff\nuser=ann lws :read\n"user=bob" l\nuser=anyone lr\n'), (".Open", "anyone lr\nuser=bob\n"), (".None", None):
         (tmp_path / "public" / name / "cur").mkdir(parents=True)
         (tmp_path / "public" / name / "cur/1:2,").write_bytes(mail(name))
         if acl:

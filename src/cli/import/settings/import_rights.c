@@ -10,6 +10,7 @@
 #include "import_files.h"
 
 #include "arena_grow.h"
+#include "chars.h"
 #include "user_name.h"
 #include "words.h"
 
@@ -118,6 +119,11 @@ static const char *user_in_roost(struct source_acl *acl, struct bytes old)
 	const struct bytes home = u->job->is_shared ? BYTES_NONE
 	                                            : user_name_domain(config, bytes_of(u->login->new_name));
 
+	if (name[0] == '\0' || user_name_is_acl_keyword(bytes_of(name))) {
+		import_note(u, acl->folder,
+		            "the rights of the user %s are left out, because no user can have that name", name);
+		return NULL;
+	}
 	other = map_get(&u->job->old_names, user_name_short(config, bytes_of(name)));
 	if (listed == NULL && other != NULL && !user_name_same(config, bytes_of(other), old)) {
 		(void)fault_set(
@@ -142,6 +148,12 @@ static const char *user_in_roost(struct source_acl *acl, struct bytes old)
 
 static const char *identifier_in_roost(struct source_acl *acl, const struct source_entry *e)
 {
+	if (chars_have_control(e->name)) {
+		import_note(acl->user, acl->folder,
+		            "the rights of %.*s are left out, because that name has control characters",
+		            BYTES_FMT(e->name));
+		return NULL;
+	}
 	if (e->class == GRANTEE_USER)
 		return user_in_roost(acl, e->name);
 	return e->class <= GRANTEE_AUTHENTICATED ? "anyone"
@@ -154,10 +166,9 @@ static bool is_owner_at_source(const struct import_user *u, struct bytes name)
 {
 	const char *listed = map_get(&u->job->new_names, name);
 
-	return words_have(BYTES_LIT("owner administrators"), name) ||
-	       (!u->is_shared && (user_name_same(u->job->config, name, bytes_of(u->account->old_name)) ||
-	                          bytes_equal_nocase_str(name, u->account->old_name) ||
-	                          bytes_equal_nocase_str(bytes_of(listed), u->account->new_name)));
+	return !u->is_shared && (user_name_same(u->job->config, name, bytes_of(u->account->old_name)) ||
+	                         bytes_equal_nocase_str(name, u->account->old_name) ||
+	                         bytes_equal_nocase_str(bytes_of(listed), u->account->new_name));
 }
 
 /* An owner in Roost can always change the ACL, so a restriction would not hold. */
@@ -175,6 +186,7 @@ static void add_source_entry(struct source_acl *acl, struct bytes identifier, st
 {
 	struct cursor c = cursor_of(identifier);
 	struct source_entry e = { .is_denial = cursor_take(&c, '-'), .class = GRANTEE_USER };
+	bool is_role = false;
 
 	e.is_global = cursor_take(&c, '#');
 	e.is_denial |= e.is_global && cursor_take(&c, '-');
@@ -193,11 +205,11 @@ static void add_source_entry(struct source_acl *acl, struct bytes identifier, st
 		e.class = GRANTEE_ANYONE;
 	else if (bytes_equal_str(cursor_rest(&c), "authenticated"))
 		e.class = GRANTEE_AUTHENTICATED;
-	else
-		(void)cursor_take_nocase(&c, BYTES_LIT("user="));
+	else if (!cursor_take_nocase(&c, BYTES_LIT("user=")))
+		is_role = words_have(BYTES_LIT("owner administrators"), cursor_rest(&c));
 	e.name = e.class <= GRANTEE_AUTHENTICATED ? BYTES_NONE : arena_copy(&acl->arena, cursor_rest(&c));
 	e.rights = acl_rights_foreign(NULL, letters, e.is_denial);
-	if (e.class == GRANTEE_USER && is_owner_at_source(acl->user, e.name)) {
+	if (is_role || (e.class == GRANTEE_USER && is_owner_at_source(acl->user, e.name))) {
 		note_restricted_owner(acl, &e);
 		return;
 	}
@@ -219,6 +231,44 @@ static void take_source_acl(void *arg, uint64_t number, const struct imap_value 
 		add_source_entry(arg, v->text, v->next->text);
 }
 
+/* Append the letters of Dovecot's NAMES of rights, which spaces or commas separate. Other names mean nothing here. */
+static void add_named_rights(struct buffer *letters, struct bytes names)
+{
+	static const struct {
+		const char *name;
+		char letter;
+	} rights[] = { { "lookup", 'l' },        { "read", 'r' },    { "write-seen", 's' }, { "write", 'w' },
+		       { "insert", 'i' },        { "post", 'p' },    { "create", 'k' },     { "delete", 'x' },
+		       { "write-deleted", 't' }, { "expunge", 'e' }, { "admin", 'a' } };
+
+	while (names.n > 0) {
+		struct bytes words = bytes_cut(&names, ',');
+
+		for (struct bytes name; words_next(&words, &name);) {
+			for (size_t i = 0; i < sizeof(rights) / sizeof(rights[0]); i++) {
+				if (bytes_equal_str(name, rights[i].name))
+					buffer_add_u8(letters, (uint8_t)rights[i].letter);
+			}
+		}
+	}
+}
+
+/* *LINE begins with a quote. A backslash escapes the next byte. */
+static struct bytes cut_quoted_identifier(struct bytes *line, struct arena *a)
+{
+	struct cursor c = cursor_of(bytes_from(*line, 1));
+	struct buffer identifier = { 0 };
+	uint8_t byte;
+
+	while (cursor_u8(&c, &byte) && byte != '"') {
+		if (byte == '\\')
+			(void)cursor_u8(&c, &byte);
+		buffer_add_u8(&identifier, byte);
+	}
+	*line = cursor_rest(&c);
+	return arena_adopt(a, &identifier);
+}
+
 /* A line is "IDENTIFIER [LETTERS] [:NAMED RIGHTS]". An identifier with spaces is quoted. */
 static bool read_acl_file(struct source_acl *acl)
 {
@@ -229,18 +279,21 @@ static bool read_acl_file(struct source_acl *acl)
 	                                   MAX_ACL_FILE_BYTES, &file);
 
 	for (struct bytes text = buffer_bytes(&file); text.n > 0;) {
-		struct bytes line = bytes_trim(import_next_line(&text)), identifier, letters;
+		struct bytes line = bytes_trim(import_next_line(&text)), identifier, before_names, word;
+		struct buffer letters = { 0 };
 
 		if (line.n == 0 || line.p[0] == '#')
 			continue;
-		if (line.p[0] == '"') {
-			line = bytes_from(line, 1);
-			identifier = bytes_cut(&line, '"');
-		} else {
+		if (line.p[0] == '"')
+			identifier = cut_quoted_identifier(&line, &acl->arena);
+		else
 			(void)words_next(&line, &identifier);
-		}
-		(void)words_next(&line, &letters);
-		add_source_entry(acl, identifier, bytes_cut(&letters, ':'));
+		before_names = bytes_cut(&line, ':');
+		(void)words_next(&before_names, &word);
+		buffer_add(&letters, word);
+		add_named_rights(&letters, line);
+		add_source_entry(acl, identifier, buffer_bytes(&letters));
+		buffer_fini(&letters);
 	}
 	buffer_fini(&file);
 	return ok;

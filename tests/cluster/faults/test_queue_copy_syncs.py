@@ -33,6 +33,19 @@ def is_known(host, queue_id):
     return (host.dir / "roost/known" / queue_id).exists()
 
 
+@pytest.mark.parametrize("mode", ["sync", "async"])
+def test_a_message_is_accepted_only_after_the_replica_has_synced_its_copy(mode):
+    with cluster(sync_mode=mode) as m:
+        one = m.host("one")
+        replica = next(name for name, member in m.members.items() if member is not m.master())
+        one.receive()
+        one.settle()
+        with schedule.faults(f"disk,backend:{replica}/*,2000"):
+            began = time.monotonic()
+            one.receive()
+            assert time.monotonic() - began >= 2
+
+
 def test_a_copy_is_claimed_only_after_its_file_is_synced():
     with cluster() as m:
         one, two = m.host("one"), m.host("two")

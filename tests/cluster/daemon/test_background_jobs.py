@@ -383,7 +383,6 @@ def registry_journal(site):
     return lambda: status(site.master)["registry_journaled"]
 
 
-@pytest.mark.slow
 @pytest.mark.threads
 @pytest.mark.sanitized("daily_use-stop")
 @pytest.mark.parametrize("fault", [end_of_term, full_disk, stop])
@@ -412,7 +411,6 @@ def test_a_job_that_fails_for_a_minute_is_reported_once(small_disk):
                 assert ("renewal (no space)" in site.delay_report()) == bool(reports)
 
 
-@pytest.mark.slow
 def test_the_status_names_jobs_that_fail_until_they_succeed(small_disk):
     site = daily_use(1, small_disk("48m"))
     with site.cleanup:
@@ -426,7 +424,6 @@ def test_the_status_names_jobs_that_fail_until_they_succeed(small_disk):
         wait_for(lambda: not site.delay_report(), "the warning has ended", PATIENCE_S)
 
 
-@pytest.mark.slow
 def test_the_status_names_a_job_that_hangs():
     site = Site(Murder(backends=members(1)), None)
     with site.cleanup:

@@ -38,7 +38,6 @@ def reload_all(host):
         wait_for(lambda: len(host.lines(name, ".role.reloaded")) > before, "the reload")
 
 
-@pytest.mark.slow
 def test_a_renewal_under_load_fails_nothing(host, tmp_path):
     tls, stop, sent = ssl.create_default_context(cafile=tmp_path / "ca.pem"), threading.Event(), []
 

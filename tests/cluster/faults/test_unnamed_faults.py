@@ -204,14 +204,12 @@ def endure(fault, must_serve, cluster, clients, names):
     return f"reported as {critical}" if failures else "served"
 
 
-@pytest.mark.slow("REPLICA")
 @pytest.mark.parametrize("member", ["MASTER", "REPLICA"])
 def test_a_member_that_receives_nothing_leaves_the_server_to_its_partner(member):
     with site() as parts:
         assert endure(f"mute,*,backend:{member}", True, *parts) == "served"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["blocked,mupdate:*,*/registry-*", "stuck,mupdate:*/registry*"])
 def test_a_failover_does_not_wait_for_the_registry_of_the_directory(fault):
     with site() as (cluster, clients, _), schedule.faults(fault) as window, working(cluster, clients):

@@ -38,7 +38,6 @@ def skip_to(clock, frontend, seconds):
     wait_for(lambda: status(frontend)["uptime_s"] >= seconds, "the time has passed")
 
 
-@pytest.mark.slow
 def test_sums_gaps_and_notes(m):
     m.create_user("fred")
     with contextlib.closing(PostfixQueue(f"{m.dir}/queue")) as queue:

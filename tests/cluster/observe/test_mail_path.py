@@ -122,7 +122,6 @@ def test_nobody_else_can_use_the_address_of_a_probe(host):
         assert [code for code, _ in lmtp.deliver("pat@example.net", [used], b"A: b\r\n")] == [550]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("change, why", [
     (lambda host: bytes, "without a signature by the key first"),
     (lambda host: signer("example.org", "first", new_key()), "not valid"),
@@ -139,7 +138,6 @@ def test_a_filter_that_is_bypassed_is_named(host):
     assert host.reports("mail_path_broken", "filter")["severity"] == "critical"
 
 
-@pytest.mark.slow
 def test_a_refusal_is_quoted_unless_a_hanging_program_explains_it(host):
     host.outgoing.is_down = True
     assert "Postfix replies 451 down" in host.reports("mail_path_broken", "outgoing")["text"]
@@ -154,7 +152,6 @@ def test_a_missing_policy_service_is_named(host):
     assert problem["severity"] == "critical" and "465 and 587" in problem["text"]
 
 
-@pytest.mark.slow
 def test_probes_that_stay_in_the_queue_are_reported_and_later_discarded(host):
     host.incoming.is_stuck = True
     queued = wait_for(lambda: host.incoming.queue[-1:], "a probe is in the queue")[0]
@@ -166,7 +163,6 @@ def test_probes_that_stay_in_the_queue_are_reported_and_later_discarded(host):
     assert messages(host.m.raw().login("fred")) == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("line, why", [("exim 127.0.0.1:1 exim4", "not a known program"), ("unbound", "not NAME ADDRESS UNIT"), ("smtp 127.0.0.1:1 postfix", "twice")])
 def test_a_wrong_list_is_reported(host, line, why):
     host.list.write_text(host.programs + line)

@@ -65,7 +65,6 @@ def state(m):
             any(problem["kind"] == "mx_certificate_untrusted" for problem in m.roost("status", "--json").json()["health"]["problems"]))
 
 
-@pytest.mark.slow
 def test_only_what_the_mta_presents_counts(m, tmp_path):
     wait_for(lambda: m.registry.all("mx/"), "the frontend's record")
     assert state(m) == (False, [], False)

@@ -8,8 +8,6 @@ import pytest
 
 from watched import WatchedMurder, get, wait_problems
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(scope="module")
 def m():

@@ -2,13 +2,10 @@
 import json
 import signal
 
-import pytest
-
 from local import LocalMurder
 from roost import wait_for
 
 
-@pytest.mark.slow
 def test_who_is_gone_is_told():
     with LocalMurder(["fred"], pairs=1, restart=False) as m:
         master = m.wait_in_sync("backenda")

@@ -4,8 +4,6 @@ import json
 import os
 import subprocess
 
-import pytest
-
 import scratch
 from full_disk import LARGE, Server
 from imap_commands import must
@@ -88,7 +86,6 @@ def test_interruptions(m):
     run_on(m.first, "compact")
 
 
-@pytest.mark.slow
 def test_full_disk(small_disk):
     """The command fails with the cause. Afterwards a full disk still allows changes, although the index has holes."""
     disk = small_disk("24M")

@@ -194,7 +194,6 @@ def test_deadline_leaves_the_journal_to_backups_until_a_purge(m):
     assert not traces(member, secret.needles)
 
 
-@pytest.mark.slow
 def test_purge_names_a_quarantined_copy_whose_deletion_erases_it():
     site = Site(["sam", "samuel"])
     try:

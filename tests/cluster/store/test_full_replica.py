@@ -12,7 +12,6 @@ from tools import dump_without_lsn, roost
 from watched import problems
 
 
-@pytest.mark.slow
 def test_full_replica(small_disk):
     small = small_disk("10m")
     m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]}, limits={"journal_segment_size": "1M", "log_level": "info"})
@@ -41,7 +40,6 @@ def test_full_replica(small_disk):
                     d.kill()
 
 
-@pytest.mark.slow
 def test_a_full_replica_keeps_its_copy_until_the_mail_fits_and_then_starts_again(small_disk):
     """The master's journal still has all entries, which would never fit."""
     m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]},
@@ -125,7 +123,6 @@ def fail_over(m):
     wait_for(lambda: m.is_master(m.two.name), "it takes over")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("mode", ["sync", "async"])
 def test_the_only_good_copy_of_a_message_reaches_the_master_before_it_is_discarded(pair, mode):
     m = pair(sync_mode=mode, full_disk_grace_s=3600)
@@ -146,7 +143,6 @@ def test_the_only_good_copy_of_a_message_reaches_the_master_before_it_is_discard
     assert [text.endswith(precious) for text in texts(m, "bob", m.two)] == [True]
 
 
-@pytest.mark.slow
 def test_a_master_that_dies_during_the_trial_or_after_the_discard_costs_no_mail(pair):
     m = pair(full_disk_grace_s=3600, copy_rate="1M")
     deliver(m, "fred", 100)
@@ -168,7 +164,6 @@ def test_a_master_that_dies_during_the_trial_or_after_the_discard_costs_no_mail(
     wait_for(lambda: dump_without_lsn(m.one) == dump_without_lsn(m.two), "both have the same mail")
 
 
-@pytest.mark.slow
 def test_no_partition_is_discarded_until_all_that_share_the_disk_fit(pair):
     m = pair(["two"], full_disk_grace_s=3600)
     deliver(m, "fred", 30)
@@ -186,7 +181,6 @@ def test_no_partition_is_discarded_until_all_that_share_the_disk_fit(pair):
     assert [[text.endswith(LARGE) for text in texts(m, user, m.two)] for user in ("fred", "bob")] == [[True] * 2, [True] * 3]
 
 
-@pytest.mark.slow
 def test_a_replica_applies_what_it_has_stored_when_another_program_fills_its_disk(pair):
     m = pair()
     deliver(m, "fred", 1)
@@ -200,7 +194,6 @@ def test_a_replica_applies_what_it_has_stored_when_another_program_fills_its_dis
     assert len(texts(m, "fred", m.two)) == 101
 
 
-@pytest.mark.slow
 def test_an_empty_replica_whose_snapshot_did_not_fit_returns_when_the_mail_does(pair):
     m = pair(journal_checkpoint="2M", journal_keep="1M")
     m.expect_event("driver.copy.failed")
@@ -240,7 +233,6 @@ def test_a_rebuild_without_room_does_not_blame_the_checkpoint(small_disk):
         assert server.takes(LARGE)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("cure", ["more space", "less data"])
 def test_a_replica_with_room_for_a_snapshot_but_not_for_its_index_waits(pair, cure):
     m = pair(journal_checkpoint="2M", journal_keep="1M", max_user_metadata=0)

@@ -35,7 +35,6 @@ def restore_elsewhere(world, backup, *options, code=0):
     return roost("restore", "--from", backup, "--exact", *options, "-C", config, status=code), config
 
 
-@pytest.mark.slow
 def test_a_snapshot_sends_packs_resumes_and_keeps_damage_as_damage(world):
     for event in "driver.copy.unreadable", "driver.pack.not_repaired", "store.pack.damaged":
         world.m.expect_event(event)

@@ -104,7 +104,6 @@ def test_a_reader_gets_its_messages_and_the_pack_is_repaired(world):
     replica.start()
 
 
-@pytest.mark.slow
 def test_a_query_repairs_a_structure_that_it_cannot_read(world):
     rates = {member: member.values["verify_rate"] for member in world.pair}
     for command in 'SEARCH SUBJECT "number"', "SORT (SUBJECT) UTF-8 ALL":
@@ -133,7 +132,6 @@ def test_a_query_repairs_a_structure_that_it_cannot_read(world):
         wait_for(lambda member=replica: "ok: " in verify(member, None), "the summaries are rebuilt")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("loss", ["pack", "pack and catalog", "directory"])
 def test_missing_packs(world, loss):
     world.add(2)  # the other member has these in its journal
@@ -236,7 +234,6 @@ def test_a_restore_adds_the_messages_that_are_damaged_on_both_members(world):
     assert sorted(world.read()["Old"]) == sorted(world.mail["Old"])
 
 
-@pytest.mark.slow
 def test_a_missing_pack_does_not_block_snapshots_and_backups(world):
     world.m.expect_event("driver.copy.unreadable")
     world.compact()

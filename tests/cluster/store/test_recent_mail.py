@@ -31,7 +31,6 @@ def restored_dump(world, backup):
     return roost("dump", "-C", config)
 
 
-@pytest.mark.slow
 def test_backups_stay_incremental_and_a_snapshot_has_all_mail(world):
     master, replica = world.roles()
     backup = Path(world.m.dir, "backup")
@@ -51,7 +50,6 @@ def test_backups_stay_incremental_and_a_snapshot_has_all_mail(world):
         roost("verify", member)
 
 
-@pytest.mark.slow
 def test_neither_a_rebuild_nor_a_damaged_pack_keeps_recent_mail_from_a_backup(world):
     damage = find_text(add_recent_mail(world))
     master, replica = world.roles()

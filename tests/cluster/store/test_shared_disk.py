@@ -60,7 +60,6 @@ def free_megabytes(disk):
     return v.f_bavail * v.f_frsize >> 20
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("smaller_by", [0, 4])
 def test_a_move_that_does_not_fit_returns_its_space_and_costs_no_kept_mail(cluster, smaller_by):
     """A replica whose disk is SMALLER_BY some megabytes is sure to run out of room before its master."""
@@ -99,7 +98,6 @@ def test_a_user_leaves_a_server_that_refuses_mail(cluster, is_alone):
     assert status(m.master)["quarantined"] == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("delay", [0, 86400])
 def test_one_partition_makes_room_for_another(cluster, delay):
     m = cluster("32m", ["other"], expunge_delay=delay)
@@ -117,7 +115,6 @@ def test_one_partition_makes_room_for_another(cluster, delay):
         assert roost(d, "rebuild").stdout.count("rebuilt: ") >= 2
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("was_master", [False, True])
 def test_a_nearly_full_master_keeps_the_entries_that_its_replica_has_just_missed(cluster, was_master):
     """The replica would have no room for a snapshot beside its own copy."""

@@ -125,6 +125,7 @@ def test_a_message_that_ends_the_indexer_stays_available(m, word, tmp_path):
     assert "crash retry" in m.roost("audit").stdout
 
 
+@pytest.mark.smoke("SLEEP-0")
 @pytest.mark.real_time("SPIN-0", "SLEEP-0")
 @pytest.mark.parametrize("word, lines", [("ABORT", 100_000), ("SPIN", 0), ("SLEEP", 0)])
 def test_a_delivery_is_deferred(m, word, lines):

@@ -1,9 +1,9 @@
 /* backend_assembly.c - lists the core's recurring work and calls, and joins them with those of the wings. */
 #include "backend_assembly.h"
 
-#include "admins_with_mail.h"
 #include <assert.h>
 
+#include "admins_with_mail.h"
 #include "deleted_users_call.h"
 #include "domain_data_call.h"
 #include "mailbox_survey.h"

@@ -1,8 +1,8 @@
 /* domain_edit.c - checks and changes that several commands make. */
 #include "domain_edit.h"
 
-#include "daemon_features.h"
 #include "admin_role.h"
+#include "daemon_features.h"
 #include "dkim_keys.h"
 #include "quota_size.h"
 #include "registry_remote.h"

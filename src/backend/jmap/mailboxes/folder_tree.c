@@ -4,8 +4,8 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "arena_grow.h"
 #include "acl_inherit.h"
+#include "arena_grow.h"
 #include "folder_label.h"
 #include "mail_metadata.h"
 #include "mailbox_tree.h"

@@ -7,6 +7,7 @@ layer_sources += files(
   'differences.c',
   'help.c',
   'installed.c',
+  'new_site_rules.c',
   'password_prompt.c',
   'printer.c',
   'quota_size.c',

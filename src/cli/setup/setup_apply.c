@@ -13,6 +13,7 @@
 #include "setup_dkim.h"
 #include "site_hosts.h"
 #include "site_programs.h"
+#include "site_settings.h"
 
 #define MAX_SHARING_HOSTS 32 /* the files of more may not fit into a record */
 #define OLD_DIRECTORY_STOP_MS 30000
@@ -104,7 +105,7 @@ static bool write_secrets(struct setup *s, struct fault *why)
 struct setup_folder *setup_write_folders(struct setup *s, struct fault *why)
 {
 	struct setup_folder *folders = arena_array(&s->arena, s->hosts.count, sizeof(*folders));
-	bool ok = write_secrets(s, why) && site_backups_write(s, why) &&
+	bool ok = write_secrets(s, why) && site_settings_provide(s, why) && site_backups_write(s, why) &&
 	          (s->follows || site_smarthost_write(s, s->smarthost_login, why));
 
 	for (size_t i = 0; ok && i < s->hosts.count; i++)

@@ -86,8 +86,8 @@ bool setup_backends_are_converted(struct setup *s)
 /* Only an explicit "no" lets the login processes decrypt the credentials again. */
 void setup_backends_add_key(struct setup *s, struct buffer *text)
 {
-	if (setup_backends_have_own_files(s))
-		buffer_addf(text, "restrict_backends: %s\n", s->restricts_backends ? "yes" : "no");
+	if (!s->restricts_backends && setup_backends_have_own_files(s))
+		buffer_add_str(text, "restrict_backends: no\n");
 }
 
 bool setup_backends_add_users(struct setup *s, struct setup_folder *f, const struct setup_member *m, struct fault *why)

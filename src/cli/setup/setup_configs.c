@@ -11,6 +11,7 @@
 #include "setup_mx.h"
 #include "setup_logins.h"
 #include "site_roles.h"
+#include "site_settings.h"
 #include "site_setup.h"
 
 #define SETUP_SYNC_PORT 2005
@@ -28,20 +29,50 @@ struct host_files {
 	const char *host;
 	const char *inner; /* where it listens for other daemons */
 	unsigned slot;
-	struct buffer text; /* of the configuration being written */
+	enum site_file file; /* the kind of the configuration being written */
+	struct buffer text;
 };
 
-static void begin_conf(struct host_files *h, const char *what)
+static void begin_conf(struct host_files *h, enum site_file file, const char *what)
 {
+	h->file = file;
 	buffer_clear(&h->text);
 	buffer_addf(&h->text, "# %s on %s, from `roost setup`. You may change it: see roost.conf(5).\n\n", what,
 	            h->host);
 }
 
-static void end_conf(struct host_files *h, const char *name)
+static bool end_conf(struct host_files *h, const char *name, struct fault *why)
 {
+	if (!site_settings_add(h->s, h->file, &h->text, why))
+		return false;
 	h->folder->files[h->folder->count++] =
 		(struct setup_file){ .name = name, .content = arena_copy(&h->s->arena, buffer_bytes(&h->text)) };
+	return true;
+}
+
+/* The groups of a new site's rules that this site has. */
+static unsigned rules_of_plan(const struct setup *s)
+{
+	unsigned groups = RULES_FULL_DISK | RULES_METRICS;
+
+	if (s->domain != NULL)
+		groups |= RULES_DOMAINS | RULES_SENDING | RULES_SPAM | RULES_SIEVE_SENDERS;
+	groups |= s->has_delete_right ? RULES_DELETE_RIGHT : 0;
+	groups |= s->has_shared_size_limit ? RULES_SIZE_LIMIT : 0;
+	groups |= s->logins == SETUP_LOGINS_STRICT ? RULES_STRICT_LOGINS : 0;
+	groups |= s->restricts_backends ? RULES_RESTRICTED_BACKENDS : 0;
+	groups |= s->has_strict_accounts ? RULES_STRICT_ACCOUNTS : 0;
+	groups |= s->roles == SETUP_ROLES_SEPARATE ? RULES_SANDBOX : 0;
+	groups |= s->has_strict_revocations ? RULES_STRICT_REVOCATIONS : 0;
+	groups |= s->alerts != NULL ? RULES_ALERTS : 0;
+	groups |= s->forgets_deleted_users ? RULES_FORGOTTEN_USERS : 0;
+	return groups;
+}
+
+/* Each group keeps its place in the file, so that an upgrade finds no change in it. */
+static void add_rules(struct host_files *h, unsigned groups)
+{
+	new_site_rules_add(&h->text, groups & rules_of_plan(h->s), h->file);
 }
 
 static bool add_login_keys(struct host_files *h, const char *prefix, const char *account, struct fault *why)
@@ -69,13 +100,6 @@ static void add_admin_networks(struct host_files *h)
 	for (size_t i = 0; i < h->s->hosts.count; i++)
 		buffer_addf(&h->text, " %s", h->s->hosts.at[i]);
 	buffer_add_u8(&h->text, '\n');
-}
-
-/* Commands also run with the file of a daemon, and the API runs them with its frontend's. */
-static void add_revocation_key(struct host_files *h)
-{
-	if (h->s->has_strict_revocations)
-		buffer_add_str(&h->text, "strict_revocations: yes\n");
 }
 
 static bool has_separate_roles(const struct host_files *h)
@@ -114,51 +138,33 @@ static bool add_login_secret(struct host_files *h, struct fault *why)
 	return !setup_backends_have_own_files(h->s) || add_secret_key(h, BACKENDS_LOGIN_SECRET, why);
 }
 
-static void add_sandbox_key(struct host_files *h)
-{
-	if (has_separate_roles(h))
-		buffer_add_str(&h->text, "sandbox: yes\n");
-}
-
 /* ACCOUNTS is NULL for a frontend with a login process. TLS_PREFIX begins the names of its certificate and key. */
 static void add_daemon_keys(struct host_files *h, const char *accounts, const char *tls_prefix)
 {
 	buffer_addf(&h->text, "admin_listen: %s:%u\n", h->inner, SETUP_STATUS_PORT + h->slot++);
 	if (h->s->domain != NULL)
 		add_admin_networks(h);
-	buffer_add_str(&h->text, "metrics_labels: yes\n\n");
-	buffer_addf(&h->text, "tls_server_cert: " INSTALLED_DIR "/%scert.pem\n", tls_prefix);
+	add_rules(h, RULES_METRICS);
+	buffer_addf(&h->text, "\ntls_server_cert: " INSTALLED_DIR "/%scert.pem\n", tls_prefix);
 	buffer_addf(&h->text, "tls_server_key: " INSTALLED_DIR "/%skey.pem\n\n", tls_prefix);
 	if (accounts != NULL)
 		buffer_addf(&h->text, "users_file: " INSTALLED_DIR "/%s\n", accounts);
 	else
 		buffer_add_str(&h->text, "login_socket: /run/roost-login/socket\n");
 	setup_logins_add_keys(h->s, &h->text);
+	add_rules(h, RULES_STRICT_LOGINS | RULES_RESTRICTED_BACKENDS);
 	setup_backends_add_key(h->s, &h->text);
 	setup_privileged_add_key(h->s, &h->text);
-	if (h->s->has_strict_accounts)
-		buffer_add_str(&h->text, "strict_accounts: yes\n");
-	add_sandbox_key(h);
-	add_revocation_key(h);
-}
-
-static void add_delete_right(struct host_files *h)
-{
-	if (h->s->has_delete_right)
-		buffer_add_str(&h->text, "deleteright: c\n");
+	add_rules(h, RULES_STRICT_ACCOUNTS | RULES_SANDBOX | RULES_STRICT_REVOCATIONS);
 }
 
 /* Without metadata_server a later server with an earlier name would take that task. */
 static void add_node_keys(struct host_files *h)
 {
+	add_rules(h, RULES_DOMAINS);
 	if (h->s->domain != NULL)
-		buffer_addf(&h->text, "virtdomains: userid\ndefaultdomain: %s\npublic_name: %s\n", h->s->domain,
-		            h->s->public_names.at[0]);
-	add_delete_right(h);
-	if (h->s->has_shared_size_limit)
-		buffer_add_str(&h->text, "maxmessagesize: " SETUP_MAX_MESSAGE "\n");
-	if (h->s->domain != NULL)
-		buffer_add_str(&h->text, "user_max_sent_per_hour: 500\ndomain_max_sent_per_hour: 5000\n");
+		buffer_addf(&h->text, "defaultdomain: %s\npublic_name: %s\n", h->s->domain, h->s->public_names.at[0]);
+	add_rules(h, RULES_DELETE_RIGHT | RULES_SIZE_LIMIT | RULES_SENDING);
 	buffer_addf(&h->text, "metadata_server: %s\n\nadvertised_host: %s\n", h->s->servers.at[0],
 	            setup_bracketed(h->s, h->host));
 }
@@ -187,7 +193,7 @@ static void add_site_services(struct host_files *h)
 
 static bool add_login_conf(struct host_files *h, struct fault *why)
 {
-	begin_conf(h, "The login process");
+	begin_conf(h, SITE_FILE_LOGIN, "The login process");
 	buffer_add_str(&h->text,
 	               "# The frontend's keys are the defaults. Secrets for LDAP, SQL and OAuth belong here.\n"
 	               "frontend_config: " INSTALLED_DIR "/frontend.conf\n\n"
@@ -195,19 +201,18 @@ static bool add_login_conf(struct host_files *h, struct fault *why)
 	if (!add_login_keys(h, "mupdate", "proxy", why) || !add_login_keys(h, "proxy", "proxy", why) ||
 	    !add_frontend_account(h, why) || !add_dkim_secret(h, why) || !add_login_secret(h, why))
 		return false;
-	add_sandbox_key(h);
+	add_rules(h, RULES_SANDBOX);
 	if (h->s->domain != NULL)
 		buffer_add_str(&h->text, "\n" DKIM_SOCKET_COMMENT "dkim_socket: /run/roost-keys/maps\n");
 	site_backups_add_keys(h->s, NULL, &h->text);
-	end_conf(h, "login.conf");
-	return true;
+	return end_conf(h, "login.conf", why);
 }
 
 static bool add_frontend_conf(struct host_files *h, struct fault *why)
 {
 	const char *account = has_separate_roles(h) ? ROLES_FRONTEND_LOGIN : "proxy";
 
-	begin_conf(h, "The frontend");
+	begin_conf(h, SITE_FILE_FRONTEND, "The frontend");
 	buffer_addf(&h->text, "member: %s\nconfigdirectory: /var/lib/roost/frontend\n",
 	            setup_frontend_name(h->s, h->host));
 	add_node_keys(h);
@@ -231,7 +236,8 @@ static bool add_frontend_conf(struct host_files *h, struct fault *why)
 		return false;
 	if (!has_separate_roles(h))
 		site_backups_add_keys(h->s, NULL, &h->text);
-	end_conf(h, "frontend.conf");
+	if (!end_conf(h, "frontend.conf", why))
+		return false;
 	return !has_separate_roles(h) || add_login_conf(h, why);
 }
 
@@ -265,7 +271,9 @@ static void add_alert_keys(struct host_files *h)
 
 	if (s->alerts == NULL)
 		return;
-	buffer_addf(&h->text, "\n# Mail about problems that last.\nalerts: yes\nalert_to: postmaster@%s", s->domain);
+	buffer_add_str(&h->text, "\n# Mail about problems that last.\n");
+	add_rules(h, RULES_ALERTS);
+	buffer_addf(&h->text, "alert_to: postmaster@%s", s->domain);
 	if (strchr(s->alerts, '@') != NULL)
 		buffer_addf(&h->text, " %s", s->alerts);
 	if (s->alert_ping != NULL)
@@ -278,7 +286,7 @@ static bool add_backend_conf(struct host_files *h, const struct setup_member *m,
 	struct setup *s = h->s;
 	unsigned shift = h->slot * SETUP_SLOT_STEP;
 
-	begin_conf(h, "A backend");
+	begin_conf(h, SITE_FILE_BACKEND, "A backend");
 	buffer_addf(&h->text, "servername: %s\nmember: %s\nsync_peers:", m->server, m->name);
 	for (const struct setup_member *o = s->members; o < s->members + s->member_count; o++) {
 		if (strcmp(o->server, m->server) == 0)
@@ -289,7 +297,7 @@ static bool add_backend_conf(struct host_files *h, const struct setup_member *m,
 	if (setup_writers_of(s, m->server) > 1)
 		buffer_addf(&h->text, "writers: %u\n", setup_writers_of(s, m->server));
 	buffer_addf(&h->text, "configdirectory: /var/lib/roost/backend-%s\n", m->name);
-	buffer_add_str(&h->text, "full_disk_grace_s: 900\n");
+	add_rules(h, RULES_FULL_DISK);
 	add_node_keys(h);
 	buffer_addf(&h->text, "imap_listen: %s:%u\npop3_listen: %s:%u\n", h->inner, 143 + shift, h->inner, 110 + shift);
 	buffer_addf(&h->text, "sieve_listen: %s:%u\nlmtp_listen: %s:%u\n", h->inner, 4190 + shift, h->inner,
@@ -300,22 +308,21 @@ static bool add_backend_conf(struct host_files *h, const struct setup_member *m,
 	else
 		add_daemon_keys(h, "daemons", "");
 	buffer_add_str(&h->text, "proxyservers: proxy\n\n");
+	add_rules(h, RULES_SPAM);
 	if (s->domain != NULL)
-		buffer_add_str(&h->text,
-		               "spam_to_junk: yes\nspam_trust_verified_from: yes\nspam_new_filter_mail: kept\n\n");
+		buffer_add_u8(&h->text, '\n');
 	if (!add_frontend_account(h, why) || !add_client_keys(h, m->server, why))
 		return false;
 	if (s->domain != NULL)
-		buffer_add_str(
-			&h->text,
-			"\n# The mail of scripts is signed, so it needs one of the user's addresses.\nsieve_senders: own\n");
+		buffer_add_str(&h->text,
+		               "\n# The mail of scripts is signed, so it needs one of the user's addresses.\n");
+	add_rules(h, RULES_SIEVE_SENDERS);
 	buffer_add_str(&h->text, "\n# The MTA that sends Sieve's redirects and replies.\nsmtp_backend: host\n");
 	if (!add_smtp_keys(h, why))
 		return false;
 	add_alert_keys(h);
 	site_backups_add_keys(s, m, &h->text);
-	end_conf(h, arena_printf(&s->arena, "backend-%s.conf", m->name));
-	return true;
+	return end_conf(h, arena_printf(&s->arena, "backend-%s.conf", m->name), why);
 }
 
 static void add_etcd_keys(struct host_files *h)
@@ -337,7 +344,7 @@ static void add_etcd_keys(struct host_files *h)
 
 static bool add_mupdate_conf(struct host_files *h, struct fault *why)
 {
-	begin_conf(h, "The mupdate server");
+	begin_conf(h, SITE_FILE_MUPDATE, "The mupdate server");
 	buffer_addf(&h->text, "configdirectory: /var/lib/roost/mupdate\n\nmupdate_listen: %s:3905\n", h->inner);
 	add_daemon_keys(h, "daemons", "");
 	buffer_add_str(&h->text, "proxyservers: proxy\nservers:");
@@ -346,8 +353,7 @@ static bool add_mupdate_conf(struct host_files *h, struct fault *why)
 	buffer_add_u8(&h->text, '\n');
 	if (!add_frontend_account(h, why))
 		return false;
-	if (h->s->forgets_deleted_users)
-		buffer_add_str(&h->text, "registry_keep_s: 15552000\n"); /* 180 days */
+	add_rules(h, RULES_FORGOTTEN_USERS);
 	if (setup_runs_etcd(h->s, h->host))
 		add_etcd_keys(h);
 	/* It reports that all members are down. Several mupdate servers would not know of each other's mail. */
@@ -357,13 +363,12 @@ static bool add_mupdate_conf(struct host_files *h, struct fault *why)
 			return false;
 	}
 	site_backups_add_keys(h->s, NULL, &h->text);
-	end_conf(h, "mupdate.conf");
-	return true;
+	return end_conf(h, "mupdate.conf", why);
 }
 
 static bool add_admin_conf(struct host_files *h, struct fault *why)
 {
-	begin_conf(h, "For administrators' commands");
+	begin_conf(h, SITE_FILE_COMMANDS, "For administrators' commands");
 	if (!add_client_keys(h, h->s->logins == SETUP_LOGINS_STRICT ? SETUP_COMMAND_ACCOUNT : "admin", why))
 		return false;
 	if (h->s->logins != SETUP_LOGINS_OPEN) /* so that commands give these names to no user */
@@ -382,15 +387,15 @@ static bool add_admin_conf(struct host_files *h, struct fault *why)
 		buffer_add_str(&h->text, FRONTEND_ACCOUNT_SETTING);
 	if (!add_dkim_secret(h, why) || !add_login_secret(h, why))
 		return false;
+	add_rules(h, RULES_RESTRICTED_BACKENDS);
 	setup_backends_add_key(h->s, &h->text);
-	add_revocation_key(h);
-	add_delete_right(h);
+	add_rules(h, RULES_STRICT_REVOCATIONS);
+	add_rules(h, RULES_DELETE_RIGHT);
 	site_backups_add_command_keys(h->s, h->host, &h->text);
 	if (setup_list_has(&h->s->frontends, h->host) &&
 	    !setup_copies_add_keys(h->s, setup_frontend_name(h->s, h->host), &h->text, why))
 		return false;
-	end_conf(h, "admin.conf");
-	return true;
+	return end_conf(h, "admin.conf", why);
 }
 
 static bool add_all_confs(struct host_files *h, struct fault *why)

@@ -42,8 +42,6 @@ void setup_logins_add_keys(const struct setup *s, struct buffer *text)
 	buffer_add_str(text, s->logins == SETUP_LOGINS_OPEN ? "admins: admin\n"
 	                                                    : "admins: admin " SETUP_COMMAND_ACCOUNT "\n"
 	                                                      "command_accounts: " SETUP_COMMAND_ACCOUNT "\n");
-	if (s->logins == SETUP_LOGINS_STRICT)
-		buffer_add_str(text, "strict_logins: yes\n");
 }
 
 void setup_logins_print_advice(const struct setup *s)

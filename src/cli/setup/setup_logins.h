@@ -5,8 +5,6 @@
 
 #include "setup_private.h"
 
-#define SETUP_COMMAND_ACCOUNT "site_commands" /* no server can have this name */
-
 /* Take the value of a plan's line "logins". */
 bool setup_logins_set(struct setup *s, const char *value, struct fault *why);
 /* Ask all daemons, and advance the plan as far as they allow. */

@@ -12,6 +12,7 @@
 #include "config.h"
 #include "fault.h"
 #include "installed.h"
+#include "new_site_rules.h"
 #include "site_accounts.h"
 
 #define SETUP_LIST_MAX 256
@@ -28,8 +29,7 @@
 #define SETUP_HTTP_BEHIND_PROXY "127.0.0.1:2580"
 #define SETUP_PROGRAM_LIST INSTALLED_DIR "/mail-programs"
 #define SETUP_WEBMAIL_STATUS "127.0.0.1:2581"
-#define SETUP_MAX_MESSAGE "50000000"     /* bytes, for Roost, Postfix and webmail */
-#define SETUP_MAX_ATTACHMENTS "35500000" /* which fit into that in base64, beside a text */
+#define SETUP_MAX_ATTACHMENTS "35500000" /* which fit into NEW_SITE_MAX_MESSAGE in base64, beside a text */
 #define SETUP_POSTFIX_FILE "postfix.settings"
 #define SETUP_PUBLIC_DIR INSTALLED_DIR "/public"
 #define SETUP_ACME_DIR "/var/lib/roost-acme"

@@ -11,6 +11,7 @@
 #include "base64.h"
 #include "file.h"
 #include "site_hosts.h"
+#include "site_settings.h"
 #include "utf8.h"
 
 /* The CA's key travels only in invitations, so that the operator can keep it elsewhere. */
@@ -101,7 +102,8 @@ static bool is_operators_file(const char *name)
 {
 	if (bytes_starts(bytes_of(name), BYTES_LIT("passwords/")))
 		return strchr(name, '@') == NULL;
-	return !bytes_starts(bytes_of(name), BYTES_LIT("private/")) || strcmp(name, HOST_TABLE_FILE) == 0;
+	return !bytes_starts(bytes_of(name), BYTES_LIT("private/")) ||
+	       bytes_has_word(BYTES_LIT(HOST_TABLE_FILE " " SITE_SETTINGS_FILE), bytes_of(name));
 }
 
 static const char *find_edit_among(json_t *names, const json_t *base, const json_t *local)

@@ -19,7 +19,7 @@ static const char *template_variable(struct setup *s, struct bytes name, const c
 		{ "HOST", host },
 		{ "HTTP_BEHIND_PROXY", SETUP_HTTP_BEHIND_PROXY },
 		{ "MAX_ATTACHMENTS", SETUP_MAX_ATTACHMENTS },
-		{ "MAX_MESSAGE", SETUP_MAX_MESSAGE },
+		{ "MAX_MESSAGE", NEW_SITE_MAX_MESSAGE },
 		{ "MTA_LOGINS", SETUP_MTA_LOGINS },
 		{ "MX_NAME", setup_is_address(setup_mx_name(s, host)) ? "$myhostname" : setup_mx_name(s, host) },
 		{ "PUBLIC_NAME", s->public_names.at[0] },

@@ -11,5 +11,6 @@ layer_sources += files(
   'site_preview.c',
   'site_public.c',
   'site_resolver.c',
+  'site_settings.c',
   'site_smarthost.c',
 )

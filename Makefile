@@ -56,7 +56,7 @@ deps-site: deps
 	@tests/install-servers
 
 run: all
-	@build/roost murder --separate --dir $(RUN_DIR)
+	@build/roost murder --site --dir $(RUN_DIR)
 
 ifdef prefix
 export PREFIX ?= $(prefix)

@@ -72,7 +72,7 @@ static bool run_demo(struct demo *d, const char *dir, struct fault *why)
 	bool ok = murder_make_password(password, why);
 
 	d->m->dir = arena_str(d->m->arena, bytes_of(dir));
-	d->m->wants_separation = true;
+	d->m->wants_separation = d->m->wants_site = true;
 	d->m->is_quiet = true;
 	d->m->restart_ms = RESTART_MS;
 	d->m->pairs = DEMO_SERVERS;
@@ -114,7 +114,7 @@ const struct cli_command roost_demo = {
 	.summary = "Demonstrate failover while mail clients are connected",
 	.description = "Runs a temporary cluster with 100 mail clients, and kills a master every five seconds. The "
 	               "exit status is 0 if no client was disconnected and every acknowledged message is stored "
-	               "exactly once. The frontend has a login process, as on a new site.",
+	               "exactly once. The cluster has the rules of a new site.",
 	.example = "roost demo --seconds 30",
 	.options = OPTIONS(
 		{ .name = "--seconds", .value = "N", .max = SECONDS_MAX,

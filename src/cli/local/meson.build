@@ -8,5 +8,6 @@ layer_sources += files(
   'murder_files.c',
   'murder_ready.c',
   'murder_report.c',
+  'murder_site.c',
   'murder_users.c',
 )

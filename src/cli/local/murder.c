@@ -68,7 +68,8 @@ static bool apply_options(struct murder *m, const struct args *a, struct fault *
 	m->dir = arena_str(m->arena, bytes_of(args_text(a, "--dir")));
 	m->pairs = pairs;
 	m->fronts = fronts;
-	m->wants_separation = args_has(a, "--separate");
+	m->wants_site = args_has(a, "--site");
+	m->wants_separation = m->wants_site || args_has(a, "--separate");
 	m->is_restarting = !args_has(a, "--no-restart");
 	if (ok && m->partitions + m->writers > PARTITIONS_MAX + 1)
 		return fault_set(why, FAULT_CLIENT, "--partitions and --writers add up to more than %d partitions",
@@ -148,7 +149,10 @@ static bool run_in_dir(struct murder *m, murder_serve_fn *serve, void *arg, stru
 	(void)unlink(json); /* of a supervisor that was killed: it is there only while all serves */
 	if (!murder_prepare(m, why) || !murder_check_ports(m, why))
 		return false;
-	if (m->wants_separation && !m->is_separated)
+	if (m->wants_site && !m->is_site)
+		(void)printf("%s was created without a site's rules and keeps its own; --site needs a new directory.\n",
+		             m->dir);
+	else if (m->wants_separation && !m->is_separated)
 		(void)printf(
 			"%s was created without login processes and keeps that layout; --separate needs a new directory.\n",
 			m->dir);
@@ -216,7 +220,7 @@ const struct cli_command roost_murder = {
 	.description = "Starts a mupdate server, pairs of backends, and frontends on the loopback interface. It "
 	               "prints their addresses and runs until you press Ctrl-C. Use it to try Roost, and use `roost "
 	               "setup` for real hosts.",
-	.example = "roost murder --dir ~/roost-murder --separate --user fred",
+	.example = "roost murder --dir ~/roost-murder --site --user fred",
 	.options = OPTIONS(
 		{ .name = "--dir", .value = "DIR", .flags = OPTION_REQUIRED,
 		  .help = "Keep configuration files, logs and mail in DIR. Existing files are reused." },
@@ -231,8 +235,11 @@ const struct cli_command roost_murder = {
 		  .help = "The first port to use. The default is 14300. With 0, any free ports are used." },
 		{ .name = "--user", .value = "NAME[:PASSWORD]", .flags = OPTION_REPEATS,
 		  .help = "Create this user. If PASSWORD is omitted, it is read from standard input." },
+		{ .name = "--site",
+		  .help = "Use the rules that `roost setup` gives a new site, such as strict logins and restricted "
+		          "backends, with the domain example.org. It includes `--separate`." },
 		{ .name = "--separate",
-		  .help = "Give each frontend a login process, as on a new site. An existing DIR keeps the layout "
+		  .help = "Give each frontend a login process. An existing DIR keeps the layout and the rules "
 		          "that it was created with. The absolute path of DIR can have at most 78 bytes." },
 		{ .name = "--no-restart", .help = "Do not restart a daemon that has died." }),
 	.effect = COMMAND_LOCAL,

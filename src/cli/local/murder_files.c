@@ -140,7 +140,7 @@ static bool choose_separation(struct murder *m, struct fault *why)
 		return fault_set(why, FAULT_CLIENT,
 		                 "choose a shorter --dir: the path of the login process's socket is too long: %s",
 		                 longest_socket);
-	return file_make_dirs(murder_path(m, FIRST_LOGIN), 0700, why);
+	return file_make_dirs(murder_path(m, FIRST_LOGIN), 0700, why) && murder_site_choose(m, is_new, why);
 }
 
 static bool lay_out(struct murder *m, struct fault *why)
@@ -174,13 +174,24 @@ static bool lay_out(struct murder *m, struct fault *why)
 /* What the configurations have in common. A login process inherits the lists of accounts from its frontend. */
 static void add_common(const struct murder *m, struct buffer *to, const struct daemon *d)
 {
+	static const enum site_file files[] = { [DAEMON_MUPDATE] = SITE_FILE_MUPDATE,
+		                                [DAEMON_BACKEND] = SITE_FILE_BACKEND,
+		                                [DAEMON_LOGIN] = SITE_FILE_LOGIN,
+		                                [DAEMON_FRONTEND] = SITE_FILE_FRONTEND };
+
 	buffer_addf(to, "# %s of a local cluster. `roost murder` writes this file once, and keeps your changes.\n",
 	            d->name);
 	buffer_addf(to, "configdirectory: %s/%s\n", m->dir, d->name);
 	if (d->login != NULL)
 		buffer_addf(to, "login_socket: %s/%s-run/socket\n", m->dir, d->name);
+	else if (m->is_site && d->kind == DAEMON_BACKEND)
+		buffer_addf(to, "users_file: %s\n", murder_server_file(m, d->server));
 	else
 		buffer_addf(to, "users_file: %s/users\n", m->dir);
+	if (m->is_site) {
+		murder_site_add_keys(files[d->kind], to);
+		return;
+	}
 	if (d->kind != DAEMON_LOGIN)
 		buffer_add_str(to, "admins: admin\nproxyservers: proxy\n");
 	buffer_add_str(to, "sandbox: yes\n");
@@ -203,12 +214,24 @@ static bool add_shared_secret(struct buffer *to, const char *key, const struct d
 	return true;
 }
 
+/* Append the secrets of the first login process, which only commands and the other login processes have too. */
+static bool add_login_secrets(const struct murder *m, struct buffer *to, struct fault *why)
+{
+	const struct daemon *owner = frontend_at(m, 0)->login;
+
+	if (!add_shared_secret(to, "dkim_secret", owner, why))
+		return false;
+	return !m->is_site || add_shared_secret(to, "login_secret", owner, why);
+}
+
 void murder_add_login_keys(const struct murder *m, struct buffer *to)
 {
 	if (!m->is_separated)
 		return;
 	buffer_add_str(to, "frontend_accounts: " ROLES_FRONTEND_LOGIN "\n");
-	(void)add_shared_secret(to, "dkim_secret", frontend_at(m, 0)->login, NULL);
+	(void)add_login_secrets(m, to, NULL);
+	if (m->is_site)
+		murder_site_add_keys(SITE_FILE_COMMANDS, to);
 }
 
 static bool add_separation_keys(const struct murder *m, struct buffer *to, const struct daemon *d, struct fault *why)
@@ -217,7 +240,7 @@ static bool add_separation_keys(const struct murder *m, struct buffer *to, const
 		return true;
 	buffer_add_str(to, "frontend_accounts: " ROLES_FRONTEND_LOGIN "\n");
 	return add_shared_secret(to, "ticket_key", m->mupdate, why) &&
-	       (d->kind != DAEMON_LOGIN || add_shared_secret(to, "dkim_secret", frontend_at(m, 0)->login, why));
+	       (d->kind != DAEMON_LOGIN || add_login_secrets(m, to, why));
 }
 
 const char *murder_port_of(const char *address)
@@ -450,6 +473,8 @@ bool murder_prepare(struct murder *m, struct fault *why)
 	bool ok = file_make_dirs(m->dir, 0700, why) && file_make_dirs(log, 0700, why) && lay_out(m, why) &&
 	          read_found(m, why) && write_missing(m, &ports, why) && murder_prepare_users(m, why);
 
+	if (ok && m->is_site)
+		ok = murder_site_write_accounts(m, why);
 	for (size_t i = 0; ok && i < m->count; i++)
 		ok = file_make_dirs(config_string(m->daemons[i].config, "configdirectory"), 0700, why);
 	for (size_t i = 0; i < ports.count; i++)

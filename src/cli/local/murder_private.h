@@ -6,6 +6,7 @@
 
 #include "arena.h"
 #include "config.h"
+#include "new_site_rules.h"
 #include "services.h"
 
 #define MURDER_PAIRS_MAX 20
@@ -41,6 +42,7 @@ struct murder {
 	uint64_t writers;      /* of the same; 0: by the cores, unless PARTITIONS is given */
 	uint64_t port_base;    /* 0: free ones */
 	bool wants_separation; /* applies only to a new DIR */
+	bool wants_site;       /* the same */
 	bool is_restarting;
 	uint64_t restart_ms; /* the least time until what died is started again */
 	bool is_quiet;       /* says nothing of what dies */
@@ -50,11 +52,12 @@ struct murder {
 
 	/* as it is */
 	bool is_separated;      /* each frontend has a login process */
+	bool is_site;           /* it is separated, and also has the rules of a new site */
 	struct daemon *daemons; /* mupdate, then members by server, then login processes, then frontends */
 	size_t count;
-	char *program; /* this executable */
-	char *admin_password;
-	struct config *client; /* DIR/cli.conf */
+	char *program;              /* this executable */
+	const char *admin_password; /* NULL: a restored site does not know it */
+	struct config *client;      /* DIR/cli.conf */
 	struct daemon *mupdate;
 };
 
@@ -70,7 +73,7 @@ bool murder_run(struct murder *m, murder_serve_fn *serve, void *arg, struct faul
 
 /* murder_files.c: write what is missing in DIR, read everything back. False with WHY. */
 bool murder_prepare(struct murder *m, struct fault *why);
-/* Add the keys that cli.conf shares with the login processes, if there are any. */
+/* Add the keys that cli.conf shares with the daemons. */
 void murder_add_login_keys(const struct murder *m, struct buffer *to);
 /* The value of KEY, "" where it is not set. Lent. */
 const char *daemon_address(const struct daemon *d, const char *key);
@@ -80,6 +83,19 @@ struct services daemon_services(const struct daemon *d);
 const char *murder_port_of(const char *address);
 /* A password of PASSWORD_SIZE letters and digits. */
 bool murder_make_password(char to[PASSWORD_SIZE + 1], struct fault *why);
+
+/* murder_site.c */
+/* Set is_site. IS_NEW: DIR has no configuration yet. */
+bool murder_site_choose(struct murder *m, bool is_new, struct fault *why);
+void murder_site_add_keys(enum site_file file, struct buffer *to);
+/* The path of the users_file of a site's SERVER, in the arena. */
+const char *murder_server_file(const struct murder *m, const char *server);
+/* Write those of these files that are missing or outdated. All configurations have been read. */
+bool murder_site_write_accounts(const struct murder *m, struct fault *why);
+/* Mark them as outdated, before a password changes. */
+bool murder_site_forget_accounts(const struct murder *m, struct fault *why);
+/* Whether the backends are to be restricted, but that is not in force yet. */
+bool murder_site_awaits_restriction(const struct murder *m);
 
 /* murder_users.c */
 /* Take NAME:PASSWORD. */

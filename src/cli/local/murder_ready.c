@@ -80,7 +80,9 @@ bool murder_wait_ready(struct murder *m, struct fault *why)
 			return false;
 	}
 	/* A server that never reports does not prevent the start; `roost status` names it. */
-	for (end = clock_mono_ms() + REPORT_MS; clock_mono_ms() < end && are_mailboxes_awaited(m);) {
+	for (end = clock_mono_ms() + REPORT_MS; clock_mono_ms() < end;) {
+		if (!are_mailboxes_awaited(m) && !murder_site_awaits_restriction(m))
+			break;
 		if (!pause_unless_stopped(why))
 			return false;
 	}
@@ -93,8 +95,8 @@ static bool imap_do(const struct murder *m, const char *address, const char *com
 	const struct client_stream_options options = { .scheme = "imap",
 		                                       .address = address,
 		                                       .is_plain = true,
-		                                       .user = "admin",
-		                                       .password = m->admin_password,
+		                                       .user = config_string(m->client, "mupdate_authname"),
+		                                       .password = config_string(m->client, "mupdate_password"),
 		                                       .open_timeout_ms = IMAP_MS,
 		                                       .idle_timeout_ms = IMAP_MS };
 	struct imap_client *c = imap_client_new(client_stream_new(&options));

@@ -169,7 +169,7 @@ void murder_print(const struct murder *m)
 		if (strcmp(m->users[i].name, "admin") != 0)
 			(void)printf(" %s (%s)", m->users[i].name, m->users[i].password);
 	}
-	(void)printf(" admin (%s)\n\n", m->admin_password);
+	(void)printf(" admin (%s)\n\n", m->admin_password != NULL ? m->admin_password : "as before");
 	print_pages(front);
 	print_tries(m, front);
 	(void)printf("Logs are in %s/log. Ctrl-C stops all daemons; the mail is kept.\n", m->dir);

@@ -8,45 +8,104 @@
 #include "users.h"
 
 #define MADE_UP_LENGTH 12 /* it will be typed */
+#define ADMIN_PASSWORD_FILE "admin-password"
 
-/* cli.conf: how the command line's verbs reach this murder as its administrator. */
-static bool prepare_client(struct murder *m, struct fault *why)
+/* The password of admin that was given last, or NULL. */
+static const char *given_admin_password(const struct murder *m)
 {
-	const char *path = murder_path(m, "cli.conf"), *users = murder_path(m, "users");
-	char password[PASSWORD_SIZE + 1];
 	const char *given = NULL;
-	struct buffer text = { 0 };
-	bool ok = true;
 
 	for (size_t i = 0; i < m->user_count; i++) {
 		if (strcmp(m->users[i].name, "admin") == 0)
 			given = m->users[i].password;
 	}
-	if (given != NULL || access(path, F_OK) != 0) {
-		ok = given != NULL || murder_make_password(password, why);
-		if (ok && given == NULL)
-			given = password;
-		ok = ok && users_set_password(users, BYTES_LIT("admin"), bytes_of(given), USERS_ITERATIONS, why);
-		if (ok) {
-			buffer_addf(&text,
-			            "# The administrator's configuration, for `roost status` and other commands.\n"
-			            "mupdate_server: 127.0.0.1\nmupdate_port: %s\n",
-			            murder_port_of(daemon_address(m->mupdate, "mupdate_listen")));
-			buffer_addf(&text, "mupdate_authname: admin\nmupdate_password: %s\nusers_file: %s\n", given,
-			            users);
-			murder_add_login_keys(m, &text);
-			ok = file_replace(path, buffer_bytes(&text), 0600, why);
-		}
-		explicit_bzero(password, sizeof(password));
-		buffer_fini(&text);
+	return given;
+}
+
+/* Give ACCOUNT the password GIVEN, or a new one if that is NULL. Returns the password, or NULL with WHY. */
+static const char *set_account_password(const struct murder *m, const char *account, const char *given,
+                                        struct fault *why)
+{
+	char *made = arena_alloc(m->arena, PASSWORD_SIZE + 1);
+	const char *password = given != NULL ? given : made;
+
+	if (given == NULL && !murder_make_password(made, why))
+		return NULL;
+	if (!users_set_password(murder_path(m, "users"), bytes_of(account), bytes_of(password), USERS_ITERATIONS, why))
+		return NULL;
+	return password;
+}
+
+/* cli.conf lets commands reach this cluster as ACCOUNT. GIVEN is as for set_account_password(). */
+static bool write_client(const struct murder *m, const char *account, const char *given, struct fault *why)
+{
+	const char *password = set_account_password(m, account, given, why);
+	struct buffer text = { 0 };
+
+	if (password == NULL)
+		return false;
+	buffer_addf(&text,
+	            "# The administrator's configuration, for `roost status` and other commands.\n"
+	            "mupdate_server: 127.0.0.1\nmupdate_port: %s\n",
+	            murder_port_of(daemon_address(m->mupdate, "mupdate_listen")));
+	buffer_addf(&text, "mupdate_authname: %s\nmupdate_password: %s\nusers_file: %s\n", account, password,
+	            murder_path(m, "users"));
+	murder_add_login_keys(m, &text);
+	return file_replace(murder_path(m, "cli.conf"), arena_adopt(m->arena, &text), 0600, why);
+}
+
+static bool read_client(struct murder *m, struct fault *why)
+{
+	m->client = config_read(murder_path(m, "cli.conf"), why);
+	if (m->client == NULL)
+		return false;
+	return config_string(m->client, "mupdate_password") != NULL ||
+	       config_fault(m->client, "mupdate_password", why, "is missing; it must be the administrator's password");
+}
+
+static bool prepare_client(struct murder *m, struct fault *why)
+{
+	const char *given = given_admin_password(m);
+	const bool is_outdated = given != NULL || !file_exists_in(m->dir, "cli.conf");
+
+	if (is_outdated && !write_client(m, "admin", given, why))
+		return false;
+	if (!read_client(m, why))
+		return false;
+	m->admin_password = config_string(m->client, "mupdate_password");
+	return true;
+}
+
+/* On a site, admin is a person who logs in only at frontends. The password is kept so that a later start can print it.
+ */
+static bool prepare_site_admin(struct murder *m, bool is_new, struct fault *why)
+{
+	const char *path = murder_path(m, ADMIN_PASSWORD_FILE), *given = given_admin_password(m);
+	struct buffer text = { 0 };
+	bool ok;
+
+	if (given != NULL || is_new) {
+		m->admin_password = set_account_password(m, "admin", given, why);
+		return m->admin_password != NULL && file_replace(path, bytes_of(m->admin_password), 0600, why);
 	}
-	if (ok)
-		m->client = config_read(path, why);
-	if (m->client != NULL && config_string(m->client, "mupdate_password") != NULL)
-		m->admin_password = arena_str(m->arena, bytes_of(config_string(m->client, "mupdate_password")));
-	return m->client != NULL &&
-	       (m->admin_password != NULL || config_fault(m->client, "mupdate_password", why,
-	                                                  "is missing; it must be the administrator's password"));
+	if (!file_exists_in(m->dir, ADMIN_PASSWORD_FILE))
+		return true;
+	ok = file_read_all(path, 65536, &text, NULL, why);
+	m->admin_password = arena_adopt_str(m->arena, &text);
+	return ok;
+}
+
+static bool prepare_site_client(struct murder *m, struct fault *why)
+{
+	const bool is_new = !file_exists_in(m->dir, "cli.conf");
+
+	if (!prepare_site_admin(m, is_new, why))
+		return false;
+	if (is_new && !murder_site_forget_accounts(m, why))
+		return false;
+	if (is_new && !write_client(m, SETUP_COMMAND_ACCOUNT, NULL, why))
+		return false;
+	return read_client(m, why);
 }
 
 bool murder_add_user(struct murder *m, const char *pair, struct fault *why)
@@ -119,8 +178,9 @@ bool murder_prepare_users(struct murder *m, struct fault *why)
 {
 	const char *file = murder_path(m, "users"), *kept = murder_path(m, "made-up-passwords");
 	size_t given = 0;
-	bool ok = prepare_client(m, why) && write_hello(m, why);
+	bool ok = m->is_site ? prepare_site_client(m, why) : prepare_client(m, why);
 
+	ok = ok && write_hello(m, why);
 	for (size_t i = 0; i < m->user_count; i++)
 		given += strcmp(m->users[i].name, "admin") != 0;
 	if (ok && given == 0) {
@@ -135,6 +195,7 @@ bool murder_prepare_users(struct murder *m, struct fault *why)
 			continue;
 		for (size_t k = 0; ok && k < m->count; k++) {
 			if (strcmp(u->name, "proxy") == 0 ||
+			    (m->is_site && strcmp(u->name, SETUP_COMMAND_ACCOUNT) == 0) ||
 			    (m->is_separated && strcmp(u->name, ROLES_FRONTEND_LOGIN) == 0) ||
 			    (m->daemons[k].server != NULL && strcmp(u->name, m->daemons[k].server) == 0))
 				ok = fault_set(why, FAULT_CLIENT, "--user %s: that name is reserved for a daemon",

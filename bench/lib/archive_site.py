@@ -26,7 +26,7 @@ class Site:
     def __init__(self, users: int, settings: dict[str, str]) -> None:
         self.users = [user_name(user) for user in range(users)]
         self.cluster = Murder(users=self.users, backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]},
-                              limits={**SETTINGS, "imap_append_rate": "0", **settings})
+                              limits={**SETTINGS, "imap_append_rate": "0", **settings}, site=False)
         self.master, self.replica, self.target = self.members = list(self.cluster.members.values())
         self.admin_conf = pathlib.Path(self.cluster.dir, "admin.conf")
         self.admin_conf.write_text(f"mupdate_server: 127.0.0.1\nmupdate_port: {self.cluster.mupdate_port}\n"

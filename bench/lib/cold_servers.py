@@ -77,7 +77,7 @@ class Roost(Server):
         super().__init__(disk)
         self.users = users
         self.murder = Murder(users=users, notes_logins=True, limits={**SETTINGS, "partition-default": f"{disk.path}/roost", **settings},
-                             separated=layout.has_login_command(executable))
+                             separated=layout.has_login_command(executable), site=False)
         self.member = self.murder.first
         self.member.executable = self.murder.mupdate.executable = executable
         self.imap, self.lmtp = self.member.imap, self.member.lmtp

@@ -47,7 +47,7 @@ class Backend(Server):
         tempfile.tempdir = str(directory)
         certificate, key = make_certificate(directory)
         self.murder = Murder(users=users, notes_logins=True, limits={
-            "tls_server_cert": certificate, "tls_server_key": key, "imaps_listen": f"127.0.0.1:{self.imaps}", "log_level": "info", "index_map_size": "8G"})
+            "tls_server_cert": certificate, "tls_server_key": key, "imaps_listen": f"127.0.0.1:{self.imaps}", "log_level": "info", "index_map_size": "8G"}, site=False)
         self.lmtp, self.all = self.murder.first.lmtp, [self.murder.first, self.murder.mupdate]
         for daemon in self.all:
             daemon.executable = executable

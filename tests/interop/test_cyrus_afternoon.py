@@ -29,7 +29,7 @@ MBSYNC = """IMAPStore far
 Host 127.0.0.1
 Port {port}
 User {user}
-Pass secret
+Pass secret1234
 SSLType None
 AuthMechs LOGIN
 

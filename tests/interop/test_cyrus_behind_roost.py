@@ -53,7 +53,7 @@ class Frontend(Daemon):
         os.mkdir(directory.dir + "/front")
         super().__init__(directory.dir, "frontend", "front", {
             "member": "front", "configdirectory": directory.dir + "/front", "users_file": f.name, "admins": "cyrus",
-            "proxy_authname": "murder", "proxy_password": "secret", "mupdate_server": "127.0.0.1", "mupdate_port": directory.mupdate_port,
+            "proxy_authname": "murder", "proxy_password": PASSWORD, "mupdate_server": "127.0.0.1", "mupdate_port": directory.mupdate_port,
             "mupdate_authname": "frontend", "mupdate_password": PASSWORD, "altnamespace": "no", "index_map_size": "64M",
             "imap_listen": f"127.0.0.1:{self.imap}", "lmtp_listen": f"127.0.0.1:{self.lmtp}", "admin_listen": f"127.0.0.1:{self.admin}"})
         with open(directory.dir + "/names", "w") as f:

@@ -17,7 +17,7 @@ SCRIPT = 'if header :contains "subject" "junk" { discard; }\r\n'
 
 def start_cluster():
     m = Receiving(USERS, altnamespace="yes").start().wait_receiving()
-    pathlib.Path(m.dir, "secret").write_text("secret\n")
+    pathlib.Path(m.dir, "secret").write_text("secret1234\n")
     return m
 
 

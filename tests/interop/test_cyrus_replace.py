@@ -8,7 +8,7 @@ import pytest
 
 from cyrus_murder import CyrusMurder, available, deliver, ok, records
 from mupdate import Mupdate
-from roost import ROOST, Daemon, free_port, http, wait_for
+from roost import PASSWORD, ROOST, Daemon, free_port, http, wait_for
 
 USERS = [f"u{n}" for n in range(1, 9)]
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -40,7 +40,7 @@ class Page:
         env = {**os.environ, "PATH": os.path.dirname(ROOST) + ":" + os.environ["PATH"]}
         out = ""
         for line in self.block(*words).splitlines():
-            out += subprocess.run(["sh", "-c", line], input="secret\n", stdout=subprocess.PIPE, text=True, env=env, timeout=60,
+            out += subprocess.run(["sh", "-c", line], input="secret1234\n", stdout=subprocess.PIPE, text=True, env=env, timeout=60,
                                   check=True).stdout
         return out
 
@@ -68,7 +68,7 @@ def test_it_goes_word_for_word(cyrus_cluster, tmp_path):
                    "127.0.0.1:3906": f"127.0.0.1:{free_port()}", "127.0.0.1:8081": f"127.0.0.1:{free_port()}",
                    "mupdate_port: 3905": f"mupdate_port: {m.mupdate_port}", "192.0.2.10": "127.0.0.1",
                    "/etc/roost": f"{tmp_path}/etc", "/var/lib/roost": f"{tmp_path}/lib", "/var/tmp": str(tmp_path),
-                   "the password of frontend": "secret"})
+                   "the password of frontend": PASSWORD})
     for path in ("etc", "lib"):
         (tmp_path / path).mkdir()
     configs = {name: page.block("configdirectory", word) for name, word in (

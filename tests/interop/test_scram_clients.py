@@ -27,7 +27,7 @@ Patterns INBOX
 
 @pytest.fixture(scope="module")
 def m():
-    yield from running(Murder(users=[]).start())
+    yield from running(Murder(users=[], site=False).start())
 
 
 @pytest.mark.parametrize("setting, iterations, is_accepted", [("", 65536, True), ("password_iterations: 65537", 65537, False)])

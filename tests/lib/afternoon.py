@@ -23,7 +23,7 @@ as_cyrus() { tool=$1; shift; setpriv --reuid cyrus --regid mail --clear-groups /
 sync_client() { as_cyrus sync_client "$@"; }
 ctl_mboxlist() { as_cyrus ctl_mboxlist "$@"; }
 cyr_deny() { as_cyrus cyr_deny "$@"; }
-cyradm() { command cyradm --norc -w secret --port 143 "$@"; }
+cyradm() { command cyradm --norc -w secret1234 --port 143 "$@"; }
 """
 
 

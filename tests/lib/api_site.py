@@ -14,6 +14,7 @@ def start(users=(), notes_logins=False):
     site = types.SimpleNamespace(m=m, front=front, address=f"127.0.0.1:{front.api}", user_address=f"127.0.0.1:{front.http}")
     site.admin = admin = Api(site.address, basic("admin", PASSWORD))
     wait_for(lambda: admin.request("POST", "/domains", {"name": "one.example", "quota": "1G"}).status == 201, "the cluster keeps accounts")
+    admin.post("/domains", {"name": "two.example"})
     for name in "boss@one.example", "deputy@one.example", "ann@one.example", "boss@two.example", "tom@two.example", "fred":
         admin.post("/users", {"name": name, "password": PASSWORD, "server": "backenda"})
     for name in "boss@one.example", "deputy@one.example", "boss@two.example":

@@ -12,10 +12,10 @@ LEASE_MS = 4000
 class Pair(Administered):
     """Two members; each calls the other through a gate."""
 
-    def __init__(self, mode="async", users=("fred", "mary")):
+    def __init__(self, mode="async", users=("fred", "mary"), site=False):
         gates = [Gate(), Gate()]  # their ports are taken before others are chosen
         self.m = Murder(users=users, backends={"backenda": ["backenda1", "backenda2"]},
-                        limits={"lease_ms": LEASE_MS, "sync_mode": mode, "log_level": "info", "journal_segment_size": "1M"})
+                        limits={"lease_ms": LEASE_MS, "sync_mode": mode, "log_level": "info", "journal_segment_size": "1M"}, site=site)
         self.members, self.config = dict(self.m.members), self.m.config
         self.gates = dict(zip(self.members, gates))
         for n, d in self.members.items():

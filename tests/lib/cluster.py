@@ -13,9 +13,11 @@ import scratch
 from disk import Disk
 from local import Lmtp
 from network import network
-from roost import NO_LOGINS_NOTED, PASSWORD, RESTRICTED, RESTRICTED_PASSWORD, ROOST, TICKET_KEY, Daemon, Raw, SeparatedFrontend, http, scram_line, send_signal, wait_for
+from roost import (LOGIN_SECRET, NO_LOGINS_NOTED, PASSWORD, RESTRICTED, RESTRICTED_PASSWORD, ROOST, TICKET_KEY, Daemon, Raw, SeparatedFrontend, http,
+                   is_sealing, rules_for, scram_line, send_signal, wait_for, write_server_file)
 
 SERVER = "backenda"
+PROGRAMS = {"admin": PASSWORD, "frontend": PASSWORD, SERVER: PASSWORD, RESTRICTED: RESTRICTED_PASSWORD}
 
 
 class Machine(Daemon):
@@ -68,7 +70,8 @@ class Machine(Daemon):
         """A session at this daemon itself."""
         with self.cluster.net.inside(self.name):
             host, port = self.values["imap_listen"].split(":")
-            return Raw(int(port), timeout, host=host).login(user)
+            c = Raw(int(port), timeout, host=host)
+        return c.login(user) if user in PROGRAMS else c.login_by_proxy(user)
 
     def run(self, *args, timeout=60):
         with self.cluster.net.inside(self.name):
@@ -83,13 +86,13 @@ class Cluster:
         self.users = list(users)
         self.member_names = [f"{SERVER}{i + 1}" for i in range(members)]
         self.frontend_names = [f"frontend{i + 1}" for i in range(frontends)]
-        self.net = network(["mupdate", *self.frontend_names, *self.member_names, *others], network_kind)
+        self.names = ["mupdate", *self.frontend_names, *self.member_names, *others]
+        self.net = network(self.names, network_kind)
         self.expected = set()
         with open(f"{self.dir}/users", "w") as f:
             os.fchmod(f.fileno(), 0o600)
-            for a in ["admin", "frontend", SERVER, *self.users]:
-                f.write(scram_line(a, PASSWORD))
-            f.write(scram_line(RESTRICTED, RESTRICTED_PASSWORD))
+            f.writelines(scram_line(name, password) for name, password in {**PROGRAMS, **dict.fromkeys(self.users, PASSWORD)}.items())
+        write_server_file(f"{self.dir}/users-{SERVER}", SERVER, PROGRAMS)
         self.machines = {}
         self.make_mupdate()
         for name in self.member_names:
@@ -100,8 +103,10 @@ class Cluster:
         self.frontends = [self.machines[n] for n in self.frontend_names]
         self.logins = [self.machines[f"{n}-login"] for n in self.frontend_names]
 
-    def common(self, name, **ports):
-        values = {"configdirectory": f"{self.dir}/{name}/conf", "users_file": f"{self.dir}/users", "admins": "admin",
+    def common(self, role, name, **ports):
+        hosts = " ".join(dict.fromkeys(map(self.net.address, self.names)))
+        values = {**rules_for(role), "privileged_networks": hosts, "admin_networks": hosts,
+                  "configdirectory": f"{self.dir}/{name}/conf", "users_file": f"{self.dir}/users", "admins": "admin", "command_accounts": "admin",
                   "allowplaintext": "yes", "log_level": "info", "index_map_size": "512M", "frontend_accounts": RESTRICTED, "ticket_key": TICKET_KEY}
         values.update({f"{k}_listen": f"{self.net.address(name)}:{self.net.port(name, p)}" for k, p in ports.items()})
         return values
@@ -111,7 +116,7 @@ class Cluster:
         os.makedirs(f"{self.dir}/{name}/conf", exist_ok=True)
 
     def make_mupdate(self):
-        values = self.common("mupdate", mupdate=3905, admin=8080)
+        values = self.common("mupdate", "mupdate", mupdate=3905, admin=8080)
         values.update({"proxyservers": "frontend", "servers": SERVER})
         self.mupdate_port = values["mupdate_listen"].split(":")[1]
         self.add("mupdate", "mupdate", values)
@@ -123,24 +128,26 @@ class Cluster:
     def make_member(self, name, extra):
         if not hasattr(self, "sync_ports"):
             self.sync_ports = {n: self.net.port(n, 2005) for n in self.member_names}
-        values = self.common(name, imap=143, lmtp=24, pop3=110, admin=8080)
+        values = self.common("backend", name, imap=143, lmtp=24, pop3=110, admin=8080)
         values.update(self.directory_of(name, SERVER))
         values.update({"servername": SERVER, "member": name, "partition-default": f"{self.dir}/{name}/mail", "proxyservers": "frontend",
                        "sync_listen": f"{self.net.address(name)}:{self.sync_ports[name]}", "journal_segment_size": "4M", "loops": 2,
                        "sync_peers": " ".join(f"{n}={self.net.seen_by(name, n, p)}" for n, p in self.sync_ports.items())})
-        values.update({**NO_LOGINS_NOTED, **extra})
+        values.update({"users_file": f"{self.dir}/users-{SERVER}", **NO_LOGINS_NOTED, **extra})
         self.add("backend", name, values)
 
     def make_frontend(self, name):
-        values = self.common(name, admin=8080)
+        values = self.common("frontend", name, admin=8080)
         values.update(self.directory_of(name, "frontend"))
-        values.update({"member": name, "proxyservers": "mta", "proxy_authname": "frontend", "proxy_password": PASSWORD, "loops": 2})
+        values.update({"member": name, "proxyservers": "mta", "proxy_authname": "frontend", "proxy_password": PASSWORD, "loops": 2,
+                       "login_secret": LOGIN_SECRET})
         # Clients are on the frontend's own machine.
         values.update({f"{k}_listen": f"127.0.0.1:{self.net.port(name, p)}" for k, p in (("imap", 143), ("lmtp", 24), ("pop3", 110))})
         values, secrets = SeparatedFrontend.split(values)
         os.mkdir(f"{self.dir}/{name}-run")
         self.add("frontend", name, {**values, "login_socket": f"{self.dir}/{name}-run/socket"})
-        self.add("login", f"{name}-login", {"frontend_config": self.machines[name].config, "configdirectory": f"{self.dir}/{name}-login/conf", **secrets})
+        self.add("login", f"{name}-login", {**rules_for("login"), "frontend_config": self.machines[name].config,
+                                            "configdirectory": f"{self.dir}/{name}-login/conf", **secrets})
 
     def start(self):
         for m in self.machines.values():
@@ -148,6 +155,7 @@ class Cluster:
         try:
             self.wait_in_sync()
             wait_for(lambda: all(d.http("/readyz")[0] == 200 for d in (*self.members, *self.frontends)), "all daemons are ready")
+            wait_for(lambda: all(is_sealing(d.status()) for d in self.frontends), "the backends are restricted")
             for u in self.users:
                 c = self.imap("admin")
                 lines, done = c.cmd(f"CREATE user/{u}")

@@ -60,7 +60,7 @@ syslog_prefix: {name}
 CLIENT = """mupdate_server: directory
 mupdate_config: standard
 mupdate_authname: {login}
-mupdate_password: secret
+mupdate_password: secret1234
 mupdate_retry_delay: 2
 """
 
@@ -68,7 +68,7 @@ BACKEND = CLIENT + """admins: cyrus murder
 proxyservers: murder
 lmtp_admins: cyrus murder
 proxy_authname: murder
-proxy_password: secret
+proxy_password: secret1234
 delete_mode: delayed
 expunge_mode: delayed
 """
@@ -78,7 +78,7 @@ sync_host: partner
 sync_port: csync
 sync_try_imap: no
 sync_authname: cyrus
-sync_password: secret
+sync_password: secret1234
 sync_repeat_interval: 1
 sync_reconnect_maxtime: 1
 """
@@ -87,7 +87,7 @@ FRONTEND = CLIENT + """admins: cyrus
 serverlist: backenda backendb
 defaultserver: backenda
 proxy_authname: murder
-proxy_password: secret
+proxy_password: secret1234
 proxyd_disable_mailbox_referrals: 1
 lmtp_admins: cyrus murder
 """
@@ -210,7 +210,7 @@ class Instance:
 
     def imap(self, user="cyrus", mailbox=None):
         c = Session("127.0.0.1", self.ports["imap"], timeout=30)
-        c.login(user, "secret")
+        c.login(user, PASSWORD)
         if mailbox:
             typ, data = c.select(mailbox)
             assert typ == "OK", data
@@ -296,7 +296,7 @@ class CyrusMurder:
         for realm in sorted({i.server for i in self.all}):
             logins = sorted({i.login for i in self.all}) if realm == "mupdate" else []
             for user in ["cyrus", "murder", *logins, *self.users]:
-                subprocess.run(["saslpasswd2", "-p", "-c", "-f", f"{self.base}/sasldb2", "-u", realm, user], input=b"secret", check=True)
+                subprocess.run(["saslpasswd2", "-p", "-c", "-f", f"{self.base}/sasldb2", "-u", realm, user], input=b"secret1234", check=True)
         subprocess.run(["chown", "cyrus:mail", f"{self.base}/sasldb2"], check=True)
         for i in self.all:
             i.write()

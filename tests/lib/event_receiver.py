@@ -4,7 +4,7 @@ import json
 import ssl
 import threading
 
-from roost import http as get, wait_for
+from roost import http as get, wait_for, without_own_labels
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -52,5 +52,5 @@ class Receiver(http.server.ThreadingHTTPServer):
 
 
 def samples(daemon):
-    lines = get(daemon.values["admin_listen"], "/metrics")[1].splitlines()
+    lines = without_own_labels(get(daemon.values["admin_listen"], "/metrics")[1]).splitlines()
     return {name: float(value) for name, value in (line.rsplit(" ", 1) for line in lines if line[0] != "#")}

@@ -34,9 +34,9 @@ def leave(disk, octets):
 class Server:
     """One server of COUNT members, whose partitions are on DISKS, if there are any."""
 
-    def __init__(self, count, disks=(), **limits):
+    def __init__(self, count, disks=(), site=False, **limits):
         names = ["backenda1", "backenda2"][:count]
-        self.m = Murder(users=["fred"], backends={"backenda": names}, limits={**LIMITS, **limits})
+        self.m = Murder(users=["fred"], backends={"backenda": names}, limits={**LIMITS, **limits}, site=site)
         self.m.expect_event("driver.turn.refused")
         self.m.expect_event("driver.compaction.failed")
         for member, disk in zip(self.m.members.values(), disks):

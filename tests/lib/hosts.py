@@ -89,7 +89,7 @@ class Host(Administered):
 
         def succeeds():
             try:
-                return "INBOX" in self.roost("user", "create", *args, input="secret\n")
+                return "INBOX" in self.roost("user", "create", *args, input="secret1234\n")
             except AssertionError as e:
                 failures[:] = [e]
         wait_for(succeeds, failures)

@@ -19,7 +19,7 @@ def write_cli_conf(m):
 
 @pytest.fixture(scope="module")
 def cluster():
-    m = Murder(limits={"maxmessagesize": "10M"}).start()
+    m = Murder(limits={"maxmessagesize": "10M"}, site=False).start()
     write_cli_conf(m)
     yield m
     m.stop()

@@ -53,6 +53,7 @@ class Client:
         self.frontend, self.name, self.authorization = frontend, name, authorization or basic(name)
         self.connection = HTTPConnection("127.0.0.1", frontend.http, timeout=timeout)
         self.own_account = self.own_imap = None
+        self.imap_password = PASSWORD
 
     def close(self):
         self.connection.close()
@@ -129,7 +130,7 @@ class Client:
 
     def imap(self, command):
         """The untagged lines of an IMAP command that must succeed. All commands share one session."""
-        self.own_imap = self.own_imap or Raw(self.frontend.imap).login(self.name)
+        self.own_imap = self.own_imap or Raw(self.frontend.imap).login(self.name, self.imap_password)
         lines, done = self.own_imap.cmd(command)
         assert done.startswith("OK"), done
         return lines

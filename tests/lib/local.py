@@ -26,6 +26,12 @@ def password_of(user):
     return "pw-" + user
 
 
+def with_keys(text, values):
+    """TEXT is a configuration, in which VALUES replace the same keys."""
+    kept = [line for line in text.splitlines(keepends=True) if line.partition(":")[0] not in values]
+    return "".join([*kept, *(f"{key}: {value}\n" for key, value in values.items())])
+
+
 def has_ended(pid):
     """With all its threads: the last of them closes its files and ports."""
     try:
@@ -37,11 +43,12 @@ def has_ended(pid):
 
 class LocalMurder(Administered):
     def __init__(self, users=("fred", "mary"), pairs=2, frontends=1, restart=True, directory=None, cores=2, settings=SMALL_SEGMENTS, frontend_settings=None,
-                 separated=None, edit=lambda name, text: text):
+                 separated=None, site=None, edit=lambda name, text: text):
         """CORES: what the murder takes for those of the machine, which decide about its writers. SETTINGS: further keys of the members.
-        FRONTEND_SETTINGS: further keys of the frontends, which apply only together with SETTINGS. SEPARATED: as for Murder.
+        FRONTEND_SETTINGS: further keys of the frontends, which apply only together with SETTINGS. SEPARATED, SITE: as for Murder.
         EDIT takes a member's name and configuration, and returns the text to use. It also applies only together with SETTINGS."""
         self.separated = LAYOUT.separated if separated is None else separated
+        self.is_site = self.separated if site is None else site
         self.cores, self.settings, self.frontend_settings, self.edit = cores, settings, frontend_settings or {}, edit
         self.dir = directory or scratch.directory("roost-murder.")
         self.users, self.pairs, self.frontends, self.restart = list(users), pairs, frontends, restart
@@ -54,8 +61,9 @@ class LocalMurder(Administered):
     def argv(self, *options):
         if self.port_base is None:  # not any free ports: while a daemon is away, an outgoing connection may get its port then
             self.port_base = ports.block()
+        layout = ["--site"] if self.is_site else ["--separate"] if self.separated else []
         return [ROOST, "murder", "--dir", self.dir, "--pairs", str(self.pairs), "--frontends", str(self.frontends),
-                "--port-base", str(self.port_base), "--user", "admin:" + ADMIN, *(["--separate"] if self.separated else []), *options]
+                "--port-base", str(self.port_base), "--user", "admin:" + ADMIN, *layout, *options]
 
     def start(self, *options, waits_for_sync=True):
         """OPTIONS go to `roost murder`."""
@@ -91,10 +99,9 @@ class LocalMurder(Administered):
             done = subprocess.run(argv, env=env, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
         assert done.returncode == 1 and str(self.port_base) in done.stderr, done
         for path in Path(self.dir).glob("backend*.conf"):
-            path.write_text(self.edit(path.stem, path.read_text() + "".join(f"{key}: {value}\n" for key, value in self.settings.items())))
-        for path in glob.glob(self.dir + "/frontend[0-9].conf"):
-            with open(path, "a") as f:
-                f.writelines(f"{key}: {value}\n" for key, value in self.frontend_settings.items())
+            path.write_text(self.edit(path.stem, with_keys(path.read_text(), self.settings)))
+        for path in Path(self.dir).glob("frontend[0-9].conf"):
+            path.write_text(with_keys(path.read_text(), self.frontend_settings))
 
     def supervisor_text(self):
         with open(os.path.join(self.dir, "supervisor.out"), errors="replace") as f:

@@ -10,7 +10,7 @@ import pytest
 from cyrus_murder import TRIES, CyrusMurder, is_unavailable, message, ok, records
 from local import Lmtp
 from relay import Relay
-from roost import ROOST, Murder, Raw, free_port, wait_for
+from roost import PASSWORD, ROOST, Murder, Raw, free_port, wait_for
 from tools import write_admin_config
 
 USERS = ["fred", "bob", "busy", "odd", "twin", "late", "native", "wiped", "frozen", "cut", "orphan", "undecided", "torn", "thread"]
@@ -22,8 +22,9 @@ class Mixed(Murder):
 
     def __init__(self, web=False):
         """WEB: the frontend serves HTTP, and Cyrus serves CalDAV and CardDAV at .b.ports["http"]."""
-        both = {"proxy_authname": "murder", "proxy_password": "secret", "altnamespace": "no"}
-        super().__init__([*USERS, "murder", "backendb"], {"backenda": ["backenda1", "backenda2"]}, {**both, "proxyservers": "murder"})
+        both = {"proxy_authname": "murder", "proxy_password": PASSWORD, "altnamespace": "no"}
+        super().__init__([*USERS, "murder", "backendb"], {"backenda": ["backenda1", "backenda2"]}, {**both, "proxyservers": "murder"}, site=False)
+        self.why_no_site = "it has the keys of a migration from Cyrus"
         self.mupdate.values["members-backendb"] = "backendb=backendb"
         self.cyrus = CyrusMurder(self.mupdate_port, users=USERS, extra="sievedir: {dir}/sieve\n")
         self.b = self.cyrus.b

@@ -11,7 +11,8 @@ class Moving:
     """A mupdate server, the masters of three others, and an administrator."""
 
     def __init__(self):
-        self.m = Murder(users=["fred"], backends={s: [s + "1"] for s in SERVERS})
+        self.m = Murder(users=["fred"], backends={s: [s + "1"] for s in SERVERS}, site=False)
+        self.m.why_no_site = "its masters are scripted"
         self.m.mupdate.start()
         self.connect()
 

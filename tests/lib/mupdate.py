@@ -142,9 +142,10 @@ def serves(server, name, at, epoch="0", master="", in_sync="", options=""):
 
 class Directory(Murder):
     """A mupdate server alone, with accounts for USERS. VALUES go into its configuration."""
+    why_no_site = "its backends are scripted"
 
     def __init__(self, users=("fred",), **values):
-        super().__init__(users=users, backends={"backenda": ["backenda1"], "backendb": ["backendb1"]})
+        super().__init__(users=users, backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, site=False)
         self.mupdate.values.update(values)
 
     def start(self):

@@ -8,7 +8,7 @@ import threading
 
 import disk
 from local import Lmtp, Refused
-from roost import Daemon, Murder, agreed_master, http, status, wait_for
+from roost import Daemon, Murder, agreed_master, metrics_of, status, wait_for
 from tools import run_on
 
 HOMES = {"fred": "default", "bob": "two", "mary": "three"}
@@ -16,7 +16,7 @@ HOMES = {"fred": "default", "bob": "two", "mary": "three"}
 
 def metric(d, name, partition):
     label = "" if partition == "default" else f'{{partition="{partition}"}}'
-    lines = http(f"127.0.0.1:{d.admin}", "/metrics")[1].splitlines()
+    lines = metrics_of(d).splitlines()
     return int(dict(line.rsplit(" ", 1) for line in lines)[name + label])
 
 
@@ -50,8 +50,8 @@ def start_on_faulty_disk(d, partition, monkeypatch):
 
 
 class Server(Murder):
-    def __init__(self, count=2, partitions=("two", "three"), **limits):
-        super().__init__(users=HOMES, backends={"backenda": [f"backenda{i + 1}" for i in range(count)]}, partitions=partitions,
+    def __init__(self, count=2, partitions=("two", "three"), site=False, **limits):
+        super().__init__(users=HOMES, backends={"backenda": [f"backenda{i + 1}" for i in range(count)]}, partitions=partitions, site=site,
                          limits={"log_level": "info", "lease_ms": 500, "journal_segment_size": "1M", "index_map_size": "64M", **limits})
         self.acknowledged, self.marks = {}, itertools.count()
 

@@ -10,13 +10,13 @@ import time
 
 import schedule
 import scratch
-from roost import (PASSWORD, RESTRICTED, RESTRICTED_PASSWORD, ROOST, SMALL_SEGMENTS, TICKET_KEY, Daemon, SeparatedFrontend, agreed_master, free_port,
-                   http, scram_line)
+from roost import (LOGIN_SECRET, PASSWORD, RESTRICTED, RESTRICTED_PASSWORD, ROOST, SMALL_SEGMENTS, TICKET_KEY, Daemon, SeparatedFrontend, agreed_master,
+                   free_port, http, is_sealing, rules_for, scram_line, write_server_file)
+from site_rules import DOMAIN
 
 PATIENCE = 1800 if schedule.IS_ACTIVE else 120  # seconds after which silence is a hang
 HEALING = 300 if schedule.IS_ACTIVE else 120  # seconds after the last fault
 RESTART_S = 1  # as in the systemd units
-DOMAIN = "example.org"
 PAIR_AND_SINGLE = {"backenda": 2, "backendb": 1}
 SERVICES = {"mupdate": ("mupdate", "admin"),
             "backend": ("imap", "lmtp", "pop3", "sieve", "sync", "admin"),
@@ -127,7 +127,7 @@ class Frontend(Service):
     def __init__(self, directory, name, values):
         os.mkdir(f"{directory}/{name}-run")
         super().__init__(directory, "frontend", name, {**values, "login_socket": f"{directory}/{name}-run/socket"})
-        self.login = Service(directory, "login", f"{name}-login", {"frontend_config": self.config})
+        self.login = Service(directory, "login", f"{name}-login", {**rules_for("login"), "frontend_config": self.config})
         self.written = None
 
     def daemons(self):
@@ -162,26 +162,27 @@ class PromiseCluster:
         self.commands = []
         self.expected_errors = set()  # events that the story itself causes
         users = f"{self.dir}/users"
+        self.passwords = {**dict.fromkeys(("admin", "frontend", *servers), PASSWORD), RESTRICTED: RESTRICTED_PASSWORD}
         with open(os.open(users, os.O_WRONLY | os.O_CREAT, 0o600), "w") as f:
-            f.writelines(scram_line(name, PASSWORD) for name in ("admin", "frontend", *servers))
-            f.write(scram_line(RESTRICTED, RESTRICTED_PASSWORD))
-        common = {"users_file": users, "admins": "admin", "proxyservers": "frontend", "virtdomains": "userid", "defaultdomain": DOMAIN,
-                  "index_map_size": "64M", "login_delay_ms": 0, "strict_revocations": "yes", "frontend_accounts": RESTRICTED, "ticket_key": TICKET_KEY}
-        self.mupdate = Service(self.dir, "mupdate", "mupdate", {**common, "servers": " ".join(servers)})
+            f.writelines(scram_line(name, password) for name, password in self.passwords.items())
+        common = {"users_file": users, "admins": "admin", "command_accounts": "admin", "proxyservers": "frontend",
+                  "index_map_size": "64M", "login_delay_ms": 0, "frontend_accounts": RESTRICTED, "ticket_key": TICKET_KEY}
+        self.mupdate = Service(self.dir, "mupdate", "mupdate", {**rules_for("mupdate"), **common, "servers": " ".join(servers)})
         common.update({"mupdate_server": "127.0.0.1", "mupdate_port": self.mupdate.mupdate, "mupdate_password": PASSWORD, "loops": 1, **values})
         self.servers = {server: self.new_members(server, count, common) for server, count in servers.items()}
         self.members = list(itertools.chain(*self.servers.values()))
-        self.frontends = [Frontend(self.dir, f"frontend{n}", {**common, "member": f"frontend{n}", "mupdate_authname": "frontend",
-                                                              "proxy_authname": "frontend", "proxy_password": PASSWORD})
+        self.frontends = [Frontend(self.dir, f"frontend{n}", {**rules_for("frontend"), **common, "member": f"frontend{n}", "mupdate_authname": "frontend",
+                                                              "proxy_authname": "frontend", "proxy_password": PASSWORD, "login_secret": LOGIN_SECRET})
                           for n in range(1, frontends + 1)]
         self.daemons = [self.mupdate, *self.members, *self.frontends]
-        self.tools = Daemon(self.dir, "tools", "tools", {**common, "mupdate_authname": "admin"})
+        self.tools = Daemon(self.dir, "tools", "tools", {**rules_for("commands"), **common, "mupdate_authname": "admin", "login_secret": LOGIN_SECRET})
         self.tools.write()
 
     def new_members(self, server, count, common):
         # A busy machine must not cause a failover. No MTA listens at smtp_host.
-        values = {**SMALL_SEGMENTS, "lease_ms": 1000 if schedule.IS_ACTIVE else 5000, "smtp_backend": "host", "smtp_host": f"127.0.0.1:{free_port()}",
-                  "smtp_helo_name": f"mail.{DOMAIN}", **common, "servername": server, "mupdate_authname": server}
+        values = {**rules_for("backend"), **SMALL_SEGMENTS, "lease_ms": 1000 if schedule.IS_ACTIVE else 5000, "smtp_backend": "host", "smtp_host": f"127.0.0.1:{free_port()}",
+                  "smtp_helo_name": f"mail.{DOMAIN}", **common, "servername": server, "mupdate_authname": server,
+                  "users_file": write_server_file(f"{self.dir}/users-{server}", server, self.passwords)}
         members = [Service(self.dir, "backend", name, {**values, "member": name, "partition-default": f"{self.dir}/{name}/mail"})
                    for name in (f"{server}{n}" for n in range(1, count + 1))]
         for member in members:
@@ -197,6 +198,7 @@ class PromiseCluster:
                 for daemon in group:
                     daemon.wait_until_ready()
             until_empty(self.unpaired_servers, "all members are in sync")
+            until_empty(lambda: [front.name for front in self.frontends if not is_sealing(front.page())], "the backends are restricted")
         except BaseException:
             self.kill()
             raise

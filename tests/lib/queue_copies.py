@@ -44,7 +44,7 @@ class CopyingHost:
         self.queue = PostfixQueue(f"{m.dir}/{name}-queue")
         self.dir, self.config, self.log, self.process = self.queue.dir, Path(m.dir, f"{name}-admin.conf"), Path(m.dir, f"{name}-copies.log"), None
         write_admin_config(self.config, m.mupdate_port, **{"queue_copy_owner": frontend or name, "queue_copy_server": "backenda", "queue_copy_secret": SECRET,
-                                                           **m.wall_keys, **keys})
+                                                           **m.keys_of("commands"), **keys})
         self.start()
 
     def launch(self):

@@ -57,12 +57,13 @@ class Sender(Raw):
 
 class Receiving(Murder):
     """The server "roost", whose directory also takes Cyrus's "backendb"."""
+    why_no_site = "it has the keys of a migration from Cyrus"
 
     def __init__(self, users, members=1, partitions=(), **limits):
-        super().__init__(users, {"roost": [f"roost{i + 1}" for i in range(members)]}, partitions=partitions, sieve=True,
+        super().__init__(users, {"roost": [f"roost{i + 1}" for i in range(members)]}, partitions=partitions, sieve=True, site=False,
                          limits={"proxyservers": "frontend murder", "altnamespace": "no", **limits})
         with open(self.users, "a") as f:
-            f.write(scram_line("murder", "secret") + scram_line("backendb", "secret"))
+            f.write(scram_line("murder", PASSWORD) + scram_line("backendb", PASSWORD))
         self.mupdate.values["servers"] += " backendb"
         for member in self.members.values():
             member.csync = free_port()

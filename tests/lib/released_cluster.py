@@ -10,7 +10,7 @@ USERS = ["fred", "bob", "eve"]  # fred has stayed, bob was moved to backendb, an
 def cluster():
     """The cluster, not started."""
     return Murder(users=[*USERS, "reader"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, partitions=["fast"], sieve=True,
-                  limits={"compression_level": 3, "journal_segment_size": "128K", "journal_checkpoint": "128K", "expunge_delay": 1 << 32})
+                  limits={"compression_level": 3, "journal_segment_size": "128K", "journal_checkpoint": "128K", "expunge_delay": 1 << 32}, site=False)
 
 
 def tools(m):
@@ -21,8 +21,8 @@ def tools(m):
     return daemon
 
 
-def seen_by(frontend, user):
-    client = Raw(frontend.imap).login(user)
+def seen_by(frontend, user, password=PASSWORD):
+    client = Raw(frontend.imap).login(user, password)
 
     def ask(command):
         lines, done = client.cmd(command)
@@ -36,7 +36,7 @@ def seen_by(frontend, user):
         seen += ask("UID FETCH 1:* (FLAGS INTERNALDATE EMAILID BODY.PEEK[])")
     seen += ask("GETQUOTAROOT INBOX")
     client.close()
-    sieve = ManageSieve(frontend.sieve, user)
+    sieve = ManageSieve(frontend.sieve, user, password)
     for line in sieve.names():
         seen += [line, sieve.get(line.split('"')[1])]
     sieve.close()

@@ -10,8 +10,9 @@ import dav
 import released_cluster
 import released_layout
 from authenticator import Person
+from jmap import basic
 from machines import Machine
-from roost import PASSWORD, Murder
+from roost import Murder
 from tools import roost, write_admin_config
 
 USERS = ["ann", "bob"]  # on backenda and backendb. Their logins are in the registry
@@ -28,20 +29,20 @@ def revision(folder):
 class ReleasedSite(Murder):
     """Two servers with an archive and a backup_url, not started. Since 0.4.0, the frontend has a login process.
     Since 0.5.0, logins are strict, the backends are restricted, and backenda is a pair, as the copies of a mail queue require."""
+    password = "secret"  # as the stored logins have it
 
     def __init__(self, release):
+        self.release = release
         backends = {"backenda": ["backenda1", "backenda2"] if release == "0.5.0" else ["backenda1"], "backendb": ["backendb1"]}
-        super().__init__(users=[], backends=backends, sieve=True, separated=release != "0.3.0", restrict_backends=release == "0.5.0")
+        super().__init__(users=[], backends=backends, sieve=True, separated=release != "0.3.0")
         self.path, self.second = Path(self.dir), self.members["backendb1"]
         self.naming = {"defaultdomain": "example.org"}
         self.signing = {"dkim_secret": "a-dkim-secret-that-only-the-tests-use", "dkim_signer": getpass.getuser(),
                         "dkim_socket": f"{self.dir}/dkim"} if self.separated else {}
         storage = {"backup_url": f"{self.dir}/backups", "archive_url": f"{self.dir}/archive", "archive_key_file": f"{self.dir}/key"}
         self.config, self.front, self.frontend_keys = f"{self.dir}/admin.conf", None, {**self.naming, **self.signing}
-        write_admin_config(self.config, self.mupdate_port, **self.wall_keys, **self.naming, **self.signing, **storage)
-        if self.restrict_backends:
-            released_layout.apply(self)
-            self.frontend_keys.update(released_layout.FRONTEND)
+        write_admin_config(self.config, self.mupdate_port, self.password, **self.keys_of("commands"), **self.naming, **self.signing, **storage)
+        if self.is_restricted:
             for member in self.members.values():
                 member.values["queue_takeover_s"] = 5
         for member in self.members.values():
@@ -49,6 +50,9 @@ class ReleasedSite(Murder):
                                  backup_interval_s=0, archive_after_s=5 * 365 * 86400, sendmail="/bin/true")
             member.write()
         self.mupdate.write()
+
+    def rules_of(self, role):
+        return released_layout.RULES[role] if self.release == "0.5.0" else {}
 
     def start(self):
         super().start()
@@ -59,10 +63,12 @@ class ReleasedSite(Murder):
         return roost(*words, "-C", self.config, **options)
 
     def client(self, user):
-        return contextlib.closing(dav.Client(self.front, user))
+        c = dav.Client(self.front, user, basic(user, self.password))
+        c.mail.imap_password = self.password
+        return contextlib.closing(c)
 
     def person(self):
-        return Person(f"127.0.0.1:{self.front.http}", FACTOR_USER, PASSWORD)
+        return Person(f"127.0.0.1:{self.front.http}", FACTOR_USER, self.password)
 
     def setup(self, *options):
         return roost("setup", "--dir", self.path / "setup", "--files-only", *options)
@@ -93,7 +99,7 @@ class ReleasedSite(Murder):
         with self.client(user) as c:
             ids = c.mail.call("Email/query")["ids"]
             resources = [path for home in (c.calendar, c.addressbook) for path in sorted(c.members(home))]
-            return {"imap": released_cluster.seen_by(self.front, user),
+            return {"imap": released_cluster.seen_by(self.front, user, self.password),
                     "emails": sorted(c.mail.call("Email/get", ids=ids, properties=["threadId", "mailboxIds", "keywords", "subject"])["list"], key=str),
                     "identities": c.mail.call("Identity/get")["list"],
                     "resources": {path: [(r := c.get(path)).etag, r.text] for path in resources}}

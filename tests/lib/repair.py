@@ -5,8 +5,8 @@ from roost import ROOST, Murder, agreed_master, status, wait_for
 
 
 class Pair(Murder):
-    def __init__(self, **limits):
-        super().__init__(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]},
+    def __init__(self, site=False, **limits):
+        super().__init__(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]}, site=site,
                          limits={"journal_segment_size": "64K", "verify_rate": 0, **limits})
         for event in ("driver.entry.damaged", "imap.command.failed"):
             self.expect_event(event)

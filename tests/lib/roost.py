@@ -26,12 +26,13 @@ from http.client import HTTPException
 
 import schedule
 import scratch
+import site_rules
 from stacks import stacks
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 ROOST = os.environ.get("ROOST", f"{ROOT}/build/src/roost")
 IS_RELEASED = "ROOST_IS_RELEASED" in os.environ  # ROOST is an earlier release, which refuses later keys
-PASSWORD = "secret"
+PASSWORD = "secret1234"  # long enough for strict_accounts
 SEED = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))  # of the random choices of a test
 
 
@@ -107,7 +108,8 @@ free_port = ports.free
 
 SPREAD_OVER = os.environ.get("ROOST_PARTITIONS", "").split()  # any test of a protocol, with the users on these partitions
 LAYOUT = types.SimpleNamespace(separated=not IS_RELEASED)  # the default of new clusters, which the mark older_layout changes
-RESTRICTS_BACKENDS = "ROOST_RESTRICT_BACKENDS" in os.environ  # the default of Murder, to try any test with that key
+OPEN_BACKENDS = {"strict_logins": None, "restrict_backends": None}  # the rules of a Murder whose users log in at backends themselves
+CLOSED_PORTS = {}  # of backends at which only programs log in: the names of these
 LOGIN_SECRET = "a-login-secret-that-only-the-tests-use"
 TICKET_KEY = "a-ticket-key-that-only-the-tests-use"
 RESTRICTED, RESTRICTED_PASSWORD = "restricted", "only-for-deliveries"  # the account of frontends that have a login process
@@ -138,8 +140,26 @@ def scram_line(name, password, iterations=SCRAM_ITERATIONS, salt=None):
     return f"{name}:SCRAM-SHA-256${iterations}:{b64(salt)}${b64(stored)}:{b64(server)}\n"
 
 
+def plain_response(user, account, password=PASSWORD):
+    """The response of SASL's PLAIN with which ACCOUNT acts as USER."""
+    return base64.b64encode(f"{user}\0{account}\0{password}".encode()).decode()
+
+
+def needs_proxy(port, user):
+    """Whether USER gets a session at PORT only through the account of the frontends."""
+    return port in CLOSED_PORTS and user not in CLOSED_PORTS[port]
+
+
 def server_salt(server):
     return b"roost-server:" + hashlib.sha256(server.lower().encode()).digest()
+
+
+def rules_for(role, changes=None):
+    """The keys that a new site has in the file of ROLE, which is a name of site_rules.FILES. CHANGES gives some another value, or removes them
+    with None."""
+    rules = site_rules.rules_of(ROOST, role)
+    changed = {key: (changes or {}).get(key, value) for key, value in rules.items()}
+    return {key: value for key, value in changed.items() if value is not None}
 
 
 def write_server_file(path, server, passwords):
@@ -191,6 +211,11 @@ def agreed_master(pages, count):
         return None
     is_connected = all(peer["connected"] for name, peer in master["peers"].items() if name in names)
     return master["member"] if is_connected and all(p.get("ready") and p.get("epoch") == master["epoch"] for p in pages) else None
+
+
+def is_sealing(page):
+    """Whether a frontend's status PAGE shows that restrict_backends is in force, and that commands can store passwords."""
+    return page.get("login_process", {}).get("sealing", {}).get("converted", 0) > 0
 
 
 def runs_current_program(executable):
@@ -292,6 +317,7 @@ class SeparatedFrontend(Daemon):
     ACCOUNT = {"proxy_authname": RESTRICTED, "proxy_password": RESTRICTED_PASSWORD, "mupdate_authname": RESTRICTED, "mupdate_password": RESTRICTED_PASSWORD}
     SECRETS = (*ACCOUNT, "users_file", "frontend_accounts", "ticket_key", "ldap_password", "ldap_client_key", "account_sql_password", "oauth_client_secret",
                "oauth_sso_client_secret", "archive_key_file", "s3_secret_key", "backup_url", "backup_s3_secret_key", "dkim_secret", "login_secret")
+    login_rules = {}
 
     def __init__(self, directory, role, name, config):
         super().__init__(directory, role, name, {"ticket_key": TICKET_KEY, **config})
@@ -317,7 +343,7 @@ class SeparatedFrontend(Daemon):
     def write(self):
         super().write()
         self.login.values = {"frontend_config": self.own_config(), "configdirectory": f"{self.directory}/{self.login.name}", "frontend_accounts": RESTRICTED,
-                             **self.split(self.values)[1]}
+                             **self.login_rules, **self.split(self.values)[1]}
         self.login.write()
 
     def start(self):
@@ -359,10 +385,10 @@ def kill_together(*daemons):
         d.kill()
 
 
-def write_admin_config(path, port, **values):
+def write_admin_config(path, port, password=PASSWORD, **values):
     """The configuration of an administrator's tools for the mupdate server at PORT."""
     with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w") as f:
-        f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+        f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {port}\nmupdate_authname: admin\nmupdate_password: {password}\n")
         f.writelines(f"{key}: {value}\n" for key, value in values.items())
 
 
@@ -415,55 +441,61 @@ class Administered:
 
 class Murder(Administered):
     """A mupdate server and backends. BACKENDS: {"backenda": ["backenda1"]}: members by server."""
+    why_no_site = None  # the reason for a frontend with a login process in a cluster that lacks the keys of a new site
+    password = PASSWORD  # of the accounts in its users_file
 
     def __init__(self, users=("fred", "bob"), backends=None, limits=None, loops=2, notes_logins=False, partitions=(), sieve=False, separated=None,
-                 restrict_backends=None):
+                 site=None, rules=None):
         """NOTES_LOGINS: as by default; also for members of the last release, which refuse the key that turns it off.
         PARTITIONS: names of those beside "default". SIEVE: members and frontends serve ManageSieve at their .sieve.
         SEPARATED: whether each frontend has a login process; by default as in LAYOUT.
-        RESTRICT_BACKENDS: all daemons and commands have that key; see wait_for_wall()."""
+        SITE: all files have the keys of a new site, with the changes RULES (see rules_for()). That is the default with login processes. Tests of a
+        backend alone and of released layouts turn it off."""
         self.separated = separated = LAYOUT.separated if separated is None else separated
+        self.is_site, self.rules = separated if site is None else site, rules
+        self.is_restricted = self.keys_of("mupdate").get("restrict_backends") == "yes"
         tickets = {"frontend_accounts": RESTRICTED, "ticket_key": TICKET_KEY} if separated else {}
-        self.restrict_backends = separated and RESTRICTS_BACKENDS if restrict_backends is None else restrict_backends
-        wall = {"restrict_backends": "yes"} if self.restrict_backends else {}
-        self.wall_keys = wall and {**wall, "login_secret": LOGIN_SECRET}  # of frontends and commands
-        tickets |= wall
         self.services = ("imap", "lmtp", "pop3", "admin") + (("sieve",) if sieve else ())
         self.dir = scratch.directory("roost-test.")
         self.expected = set()
         backends = backends or {"backenda": ["backenda1"]}
         self.users = os.path.join(self.dir, "users")
-        accounts = ["admin", "frontend", *backends, *users]
+        programs = ["admin", "frontend", *backends]
+        accounts = [*programs, *users]
         with open(self.users, "w") as f:
             os.fchmod(f.fileno(), 0o600)
             for a in accounts:
-                f.write(scram_line(a, PASSWORD))
+                f.write(scram_line(a, self.password))
             f.write(scram_line(RESTRICTED, RESTRICTED_PASSWORD) if separated else "")
         self.mupdate_port = free_port()
         self.config = self.dir + "/admin.conf"
-        write_admin_config(self.config, self.mupdate_port, **self.wall_keys)
+        write_admin_config(self.config, self.mupdate_port, self.password, **self.keys_of("commands"))
         self.mupdate = Daemon(self.dir, "mupdate", "mupdate", {
             "configdirectory": self.dir + "/mupdate", "mupdate_listen": f"127.0.0.1:{self.mupdate_port}",
             "users_file": self.users, "admins": "admin", "proxyservers": "frontend", "log_level": "debug",
-            "servers": " ".join(backends), "index_map_size": "64M", "login_delay_ms": "10", **tickets})
+            "servers": " ".join(backends), "index_map_size": "64M", "login_delay_ms": "10", **tickets, **self.keys_of("mupdate")})
         os.mkdir(self.dir + "/mupdate")
+        if "alerts" in self.mupdate.values:
+            self.add_directory_status()
         self.members, self.servers = {}, backends
         for server, names in backends.items():
             ports = {n: {k: free_port() for k in (*self.services, "sync")} for n in names}
             peers = " ".join(f"{n}=127.0.0.1:{p['sync']}" for n, p in ports.items())
-            passwords = {**dict.fromkeys(accounts, PASSWORD), RESTRICTED: RESTRICTED_PASSWORD}
-            users_file = write_server_file(f"{self.users}-{server}", server, passwords) if wall else self.users
+            passwords = {**dict.fromkeys(programs, self.password), RESTRICTED: RESTRICTED_PASSWORD}
+            users_file = write_server_file(f"{self.users}-{server}", server, passwords) if self.is_restricted else self.users
             for n, p in ports.items():
                 config = {"servername": server, "member": n, "configdirectory": f"{self.dir}/{n}",
                           "partition-default": f"{self.dir}/{n}/mail", "users_file": users_file, "admins": "admin",
                           "proxyservers": "frontend", "mupdate_server": "127.0.0.1", "mupdate_port": self.mupdate_port,
-                          "mupdate_authname": server, "mupdate_password": PASSWORD, "sync_peers": peers,
+                          "mupdate_authname": server, "mupdate_password": self.password, "sync_peers": peers,
                           "log_level": "debug", "loops": loops, "index_map_size": "256M", "login_delay_ms": "10", **SMALL_SEGMENTS, **tickets}
                 config.update({k + "_listen": f"127.0.0.1:{v}" for k, v in p.items()})
                 config.update({f"partition-{name}": f"{self.dir}/{n}/{name}" for name in (*partitions, *SPREAD_OVER)})
                 config.update({"defaultpartition": " ".join(SPREAD_OVER)} if SPREAD_OVER else {})
                 config.update({} if notes_logins else NO_LOGINS_NOTED)
-                config.update(limits or {})
+                config.update({**self.keys_of("backend"), **(limits or {})})
+                if self.is_restricted or config.get("strict_logins") == "yes":
+                    CLOSED_PORTS.update(dict.fromkeys(p.values(), passwords))
                 d = Daemon(self.dir, "backend", n, config)
                 d.imap, d.lmtp, d.pop3, d.admin = p["imap"], p["lmtp"], p["pop3"], p["admin"]
                 d.sieve = p.get("sieve")
@@ -472,6 +504,18 @@ class Murder(Administered):
         self.frontends = []
         self.companions = []  # relays and other servers of the test, which stop() closes
 
+    def rules_of(self, role):
+        return rules_for(role, self.rules) if self.is_site else {}
+
+    def keys_of(self, role):
+        """The site's keys for the file of ROLE. One account, admin, serves both as the administrator and for commands."""
+        keys = dict(self.rules_of(role))
+        if "strict_logins" in keys:
+            keys["command_accounts"] = "admin"
+        if "restrict_backends" in keys and role in ("frontend", "commands"):
+            keys["login_secret"] = LOGIN_SECRET
+        return keys
+
     def add_directory_status(self):
         """Give the mupdate server the port .admin, from its next start on."""
         self.mupdate.admin = free_port()
@@ -479,7 +523,9 @@ class Murder(Administered):
 
     def new_frontend(self, name, config, executable=ROOST):
         """A frontend in the cluster's layout, which the caller starts and stops."""
-        front = (SeparatedFrontend if self.separated else Daemon)(self.dir, "frontend", name, {**self.wall_keys, **config})
+        assert self.is_site or not self.separated or self.why_no_site, "a cluster with a frontend needs site=True"
+        front = (SeparatedFrontend if self.separated else Daemon)(self.dir, "frontend", name, {**self.keys_of("frontend"), **config})
+        front.login_rules = self.keys_of("login")
         for daemon in front.daemons():
             daemon.executable = executable
         return front
@@ -490,9 +536,9 @@ class Murder(Administered):
         web_services = ("http", "api", *(["https"] if "tls_server_cert" in (limits or {}) else [])) if web else ()
         ports = {k: free_port() for k in (*self.services, *web_services)}
         config = {"member": name, "configdirectory": f"{self.dir}/{name}", "users_file": self.users, "admins": "admin",
-                  "proxyservers": "frontend", "proxy_authname": "frontend", "proxy_password": PASSWORD,
+                  "proxyservers": "frontend", "proxy_authname": "frontend", "proxy_password": self.password,
                   "mupdate_server": "127.0.0.1", "mupdate_port": self.mupdate_port, "mupdate_authname": "frontend",
-                  "mupdate_password": PASSWORD, "log_level": "debug", "index_map_size": "64M", "login_delay_ms": "10"}
+                  "mupdate_password": self.password, "log_level": "debug", "index_map_size": "64M", "login_delay_ms": "10"}
         config.update({k + "_listen": f"127.0.0.1:{v}" for k, v in ports.items()})
         config.update(limits or {})
         d = self.new_frontend(name, config, executable)
@@ -501,6 +547,8 @@ class Murder(Administered):
         self.frontends.append(d)
         d.start()
         wait_for(lambda: http(f"127.0.0.1:{d.admin}", "/readyz")[0] == 200, "the frontend serves")
+        if self.is_restricted and len(self.frontends) == 1:
+            wait_for(lambda: is_sealing(status(d)), "the backends are restricted")
         return d
 
     def start(self):
@@ -555,9 +603,12 @@ class Murder(Administered):
         name, in_sync = granted[-1] if granted else ("", "")
         return self.members[name] if set(in_sync.split()) == set(self.servers[server]) and self.is_master(name) else None
 
-    def imap(self, user, password=PASSWORD, member=None, mailbox=None):
-        c = imaplib.IMAP4("127.0.0.1", (member or self.first).imap, timeout=20)
-        c.login(user, password)
+    def imap(self, user, password=None, member=None, mailbox=None):
+        c, password = imaplib.IMAP4("127.0.0.1", (member or self.first).imap, timeout=20), password or self.password
+        if needs_proxy(c.port, user):
+            c.authenticate("PLAIN", lambda _: base64.b64decode(plain_response(user, "frontend", password)))
+        else:
+            c.login(user, password)
         if mailbox:
             typ, data = c.select(mailbox)
             assert typ == "OK", data
@@ -574,7 +625,7 @@ class Murder(Administered):
 
     def at(self, user, daemon=None):
         """USER's raw IMAP connection to DAEMON, or to the first frontend."""
-        return self.raw((daemon or self.frontends[0]).imap).login(user)
+        return self.raw((daemon or self.frontends[0]).imap).login(user, self.password)
 
     def expect_event(self, name):
         self.expected.add(name)
@@ -618,7 +669,7 @@ class Raw:
         """From the loopback address SOURCE."""
         self.s = socket.create_connection((host, port), timeout, (source, 0) if source else None)
         self.f = self.s.makefile("rb")
-        self.tags = 0
+        self.port, self.tags = port, 0
 
     def send(self, data):
         self.s.sendall(data if isinstance(data, bytes) else data.encode())
@@ -654,8 +705,17 @@ class Raw:
             lines.append(line)
 
     def login(self, user, password=PASSWORD):
+        """The backends of a site admit no users, so there it logs in as a frontend does."""
+        if needs_proxy(self.port, user):
+            return self.login_by_proxy(user, password)
+        return self.open_session(f"LOGIN {user} {password}")
+
+    def login_by_proxy(self, user, password=PASSWORD):
+        return self.open_session(f"AUTHENTICATE PLAIN {plain_response(user, 'frontend', password)}")
+
+    def open_session(self, command):
         self.line()
-        lines, done = self.cmd(f"LOGIN {user} {password}")
+        lines, done = self.cmd(command)
         assert done.startswith("OK"), done
         return self
 
@@ -673,8 +733,17 @@ class Raw:
         self.s.close()
 
 
+def without_own_labels(metrics):
+    """The text of METRICS without the labels that metrics_labels adds to each line."""
+    return re.sub(r'(?m)^(\w+)\{(?:server="[^"]*",)?member="[^"]*"(?:\}|(,))', lambda m: m[1] + ("{" if m[2] else ""), metrics)
+
+
+def metrics_of(daemon):
+    return without_own_labels(http(f"127.0.0.1:{daemon.admin}", "/metrics")[1])
+
+
 def metric(daemon, name):
-    return int(re.search(rf"^{re.escape(name)} (\d+)$", http(f"127.0.0.1:{daemon.admin}", "/metrics")[1], re.M)[1])
+    return int(re.search(rf"^{re.escape(name)} (\d+)$", metrics_of(daemon), re.M)[1])
 
 
 def reload(daemon, **values):

@@ -86,8 +86,8 @@ def memory_of(pid):
 class Site(Murder):
     """The pair backenda, the server backendb, and the frontend .front with VALUES."""
 
-    def __init__(self, restrict_backends=None, **values):
-        super().__init__(["fred"], {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, sieve=True, restrict_backends=restrict_backends)
+    def __init__(self, rules=None, **values):
+        super().__init__(["fred"], {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, sieve=True, rules=rules)
         self.values, self.numbers = values, itertools.count()
         self.add_directory_status()
 

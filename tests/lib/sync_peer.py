@@ -177,7 +177,7 @@ class FakeMaster:
     """backenda2, which reigns, is the test; backenda1, the daemon with LIMITS, follows it."""
 
     def __init__(self, **limits):
-        self.m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]}, limits={"sync_login_timeout_s": 2, **limits})
+        self.m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]}, limits={"sync_login_timeout_s": 2, **limits}, site=False)
         self.m.mupdate.start()
         self.fake, self.real = self.m.members["backenda2"], self.m.first
         self.listener = socket.create_server(("127.0.0.1", port(self.fake)))

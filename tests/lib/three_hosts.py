@@ -19,7 +19,7 @@ import load
 from hosts import Host, roost
 from local import Lmtp
 from network import Namespaces, has_namespaces
-from roost import ROOT, agreed_master, http, wait_for
+from roost import PASSWORD, ROOT, agreed_master, http, wait_for
 
 NODES = ["a", "b", "c", "spare"]
 GO_SETTINGS = {"GOMAXPROCS": "1", "GOGC": "400"}  # as in etcd.py
@@ -38,7 +38,7 @@ class Clients:
     def imap(self, user, mailbox=None):
         with self.host.inside():
             client = imaplib.IMAP4_SSL(self.host.name, ssl_context=ssl.create_default_context(cafile=self.site / "ca.pem"), timeout=90)
-        client.login(user, "secret")
+        client.login(user, PASSWORD)
         if mailbox:
             assert client.select(mailbox)[0] == "OK"
         return client

@@ -36,7 +36,7 @@ class Link:
 def dumps_of(cyrus, names):
     """name -> (list, words of the ACL), with the INBOX last."""
     found = {}
-    with contextlib.closing(Link(cyrus.ports["imap"], "cyrus", "secret")) as c:
+    with contextlib.closing(Link(cyrus.ports["imap"], "cyrus", PASSWORD)) as c:
         for name in sorted(names, key=len, reverse=True):
             assert c.ask(b"GETACL", external(name)) == ""
             acl = c.told.split()[3:]
@@ -51,7 +51,7 @@ def xfer(murder, dumps, before_push=lambda: None):
         for name in dumps:
             directory.ok(f'ACTIVATE "{name}" "backendb!default" ""')
             directory.ok(f'DEACTIVATE "{name}" "backendb!default"')
-    with contextlib.closing(Link(murder.first.imap, "murder", "secret")) as c:
+    with contextlib.closing(Link(murder.first.imap, "murder", PASSWORD)) as c:
         def for_all(verb):
             assert {c.ask(verb, external(name)) for name in dumps} == {""}
 

@@ -6,12 +6,13 @@ import shutil
 import signal
 import subprocess
 import types
+from pathlib import Path
 
 import dav
 import scratch
 from jmap import basic
 from jmap_model import connect
-from local import ADMIN, LocalMurder, has_ended
+from local import ADMIN, LocalMurder, has_ended, with_keys
 from managesieve import ManageSieve
 from promise_clients import TEMPORARY_IMAP
 from promise_cluster import is_disturbed
@@ -96,8 +97,8 @@ class Site(LocalMurder):
     def configure(self, argv, env):
         super().configure(argv, env)
         if "registry_keep_s" in self.settings:
-            with open(self.dir + "/mupdate.conf", "a") as f:
-                f.write(f"registry_keep_s: {self.settings['registry_keep_s']}\n")
+            path = Path(self.dir, "mupdate.conf")
+            path.write_text(with_keys(path.read_text(), {"registry_keep_s": self.settings["registry_keep_s"]}))
 
     def __exit__(self, *error):
         with self.archive.server if self.archive else contextlib.nullcontext(), self.hosts:

@@ -44,7 +44,7 @@ from backed_up import saved_contents  # noqa: E402
 from queue_copies import CopyingHost  # noqa: E402
 from registry import connect, wait_for_copies, wait_for_wall  # noqa: E402
 from released_site import FACTOR_USER, LEDGER_USER, ORIGINAL_DIR, ORIGINAL_HOST, USERS, ReleasedSite, revision  # noqa: E402
-from roost import PASSWORD, ROOST, ROOT, scram_line, status, wait_for  # noqa: E402
+from roost import ROOST, ROOT, scram_line, status, wait_for  # noqa: E402
 from tools import roost  # noqa: E402
 from traces import contents  # noqa: E402
 
@@ -54,13 +54,13 @@ BOOT_ID = Path("/proc/sys/kernel/random/boot_id").read_text().strip()
 
 def add_user(m, user, server):
     """strict_accounts accepts the tests' short password only as a hash."""
-    options, secret = (["--hash"], scram_line(user, PASSWORD).partition(":")[2]) if m.restrict_backends else ([], PASSWORD + "\n")
+    options, secret = (["--hash"], scram_line(user, m.password).partition(":")[2]) if m.is_restricted else ([], m.password + "\n")
     m.tool("user", "create", user, server, "--password-stdin", *options, text=secret)
 
 
 def add_accounts(m):
     wait_for(lambda: all(status(d)["keeps_accounts"] and status(d)["format_level"] == 8 for d in m.members.values()), "the cluster is ready")
-    if m.restrict_backends:
+    if m.is_restricted:
         wait_for_wall(m)
         m.tool("domain", "create", "example.org")
     for user, server in zip(USERS, m.servers):

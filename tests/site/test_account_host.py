@@ -9,7 +9,7 @@ from api import Api, basic
 from hosts import Host, add_address, edit, own_network, roost
 from local import Lmtp
 from mta import Smtp
-from roost import wait_for
+from roost import PASSWORD, wait_for
 
 ADDRESS = "192.0.2.1"
 
@@ -40,7 +40,7 @@ def one_host(tmp_path_factory):
         mta.close()
 
 
-def api_of(name, password="secret"):
+def api_of(name, password=PASSWORD):
     return Api("127.0.0.1:80", basic(name, password))
 
 
@@ -64,7 +64,7 @@ def test_mail_for_an_alias_is_answered_and_forwarded(site, login, address, alias
     assert account["imap"] == {"host": "mail.example.org", "port": 993, "security": "tls"}
     site.mta.accepted.clear()
     wait_for(lambda: send(alias) and {mail.recipients[0] for mail in site.mta.accepted} == {"asks@example.net", "me@elsewhere.example"}, "both are sent", pause=0.2)
-    session = api.log_in(login, "secret")
+    session = api.log_in(login, PASSWORD)
     assert session.items("/account/deleted-messages") == [] and session.items("/account/app-passwords") == []
     site.host.roost("session", "end", login)
     wait_for(lambda: session.request("GET", "/login").status == 401, "the browser is logged out")

@@ -55,7 +55,7 @@ def test_the_next_master_makes_the_first_attempt():
 
 
 def test_a_salvaged_job_is_not_sent():
-    pair = Pair()
+    pair = Pair(site=True)
     for member in pair.members.values():
         member.values.update(defaultdomain="example.org", smtp_backend="sendmail", sendmail="/bin/false")
     with pair as p:

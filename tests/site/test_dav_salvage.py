@@ -8,7 +8,7 @@ from roost import wait_for
 
 
 def test_the_newest_version_wins_and_new_collections_keep_their_type():
-    with Pair() as p:
+    with Pair(site=True) as p:
         front = p.m.add_frontend(web=True)
         p.m.create_user("fred")
         with contextlib.closing(Client(front, "fred")) as user:

@@ -85,7 +85,7 @@ def install(hosts):
 
 def imap(hosts):
     client = imaplib.IMAP4_SSL(ADDRESSES["front1"], ssl_context=ssl.create_default_context(cafile=hosts["front1"].root / "etc/roost/ca.pem"), timeout=60)
-    client.login("fred", "secret")
+    client.login("fred", "secret1234")
     return client
 
 
@@ -120,7 +120,7 @@ def test_the_manual_restores_a_cluster_from_the_bucket_and_the_key(tmp_path):
         with empty_hosts(tmp_path / "old", kept) as hosts:
             install(hosts)
             follow(hosts, [configure, *start])
-            hosts["front1"].sh("echo secret | roost user create fred")
+            hosts["front1"].sh("echo secret1234 | roost user create fred")
             with imap(hosts) as client:
                 for i, message in enumerate(messages):
                     assert client.append("INBOX", None, '"01-Jan-2020 00:00:00 +0000"' if i < 30 else None, message)[0] == "OK"

@@ -15,7 +15,7 @@ import pytest
 import scratch
 from hosts import Host, roost
 from network import Namespaces, has_namespaces
-from roost import ROOT, wait_for
+from roost import PASSWORD, ROOT, wait_for
 
 # What the page asks for in words. Nothing is looked up in DNS, which these networks do not have.
 PACKAGES = {"Postfix": "postfix libsasl2-modules", "Exim": "exim4-daemon-heavy"}
@@ -106,7 +106,7 @@ def test_recipe(installed, node, tmp_path, request):
         assert answers[0][0] == 550 and answers[1][0] >= 400 and answers[2][0] == answers[3][0] == 250, answers
         assert smtp.data("From: fred@example.org\nSubject: Hello\n\nIt works.\n")[0] == 250
     with net.inside("front"), imaplib.IMAP4("127.0.0.1", timeout=30) as imap:
-        imap.login("fred", "secret")
+        imap.login("fred", PASSWORD)
         wait_for(lambda: imap.select()[1] != [b"0"], "the message")
         message = imap.fetch("1", "BODY[]")[1][0][1].decode()
     assert mta in message and "It works." in message
@@ -119,7 +119,7 @@ def submission(address):
     return smtp
 
 
-def log_in(smtp, mechanism, user, password="secret"):
+def log_in(smtp, mechanism, user, password=PASSWORD):
     smtp.user, smtp.password = user, password
     try:
         return smtp.auth(mechanism, getattr(smtp, "auth_" + mechanism.lower()), initial_response_ok=mechanism == "PLAIN")[0]
@@ -129,7 +129,7 @@ def log_in(smtp, mechanism, user, password="secret"):
 
 def subjects(user):
     with imaplib.IMAP4("127.0.0.1", timeout=30) as imap:
-        imap.login(user, "secret")
+        imap.login(user, PASSWORD)
         imap.select()
         return sorted(re.search(rb"Subject: (\w+)", imap.fetch(n, "BODY[]")[1][0][1])[1] for n in imap.search(None, "ALL")[1][0].split())
 
@@ -172,6 +172,6 @@ def test_asking_roost(installed, tmp_path, request):
         for _ in range(2):
             imap = imaplib.IMAP4("127.0.0.1", timeout=30)
             request.addfinalizer(imap.shutdown)
-            wait_for(lambda: imap.login("bob", "secret"), "a free connection")
+            wait_for(lambda: imap.login("bob", PASSWORD), "a free connection")
     with net.inside("sender"), submission(net.address("front")) as smtp:
         assert log_in(smtp, "PLAIN", "bob") // 100 == 4, "a user at the limit of connections fails temporarily"

@@ -12,7 +12,7 @@ from managesieve import install
 from operation import literal
 from partitions import said, status
 from pop3 import Pop3
-from roost import PASSWORD, Murder, reload, wait_for
+from roost import OPEN_BACKENDS, PASSWORD, Murder, reload, wait_for
 
 KEY = "domain_admins_keep_names"
 DOMAINS = {"virtdomains": "userid", "defaultdomain": "example.org"}
@@ -27,7 +27,7 @@ ADMINS_NAMESPACE = '* NAMESPACE (("INBOX/" "/")) (("user/" "/")) (("" "/"))'
 def firm(frontend="yes", backend="yes", backends=None, web=False, acl="none", release=None, **keys):
     """Ola is on the first server and Eve on the last. The backends run the executable RELEASE, if one is given."""
     keys = {**DOMAINS, "strict_logins": "no", **keys}
-    m = Murder(users=(), backends=backends, limits={**keys, KEY: backend, "defaultacl": acl}, sieve=True, restrict_backends=False)
+    m = Murder(users=(), backends=backends, limits={**keys, KEY: backend, "defaultacl": acl}, sieve=True, rules=OPEN_BACKENDS)
     for member in m.members.values() if release else ():
         member.executable = release
         del member.values[KEY]

@@ -147,7 +147,7 @@ def shown_folders(m, user):
 
 def test_both_spellings_of_a_domain_are_one_user(m):
     unicode, ascii = "uwe@müller.example", "uwe@xn--mller-kva.example"
-    assert "added the domain xn--mller-kva.example" in m.roost("user", "create", unicode, "--password-stdin", text="secret\n").stderr
+    assert "added the domain xn--mller-kva.example" in m.roost("user", "create", unicode, "--password-stdin", text="secret1234\n").stderr
     m.roost("quota", "set", unicode, "1G")
     m.roost("folder", "create", "news@müller.example")
     m.roost("acl", "set", "news@müller.example", unicode, "read")
@@ -156,7 +156,7 @@ def test_both_spellings_of_a_domain_are_one_user(m):
         assert deliver(m, name) == 250 and m.json("quota", "show", name)["quotas"][0]["name"] == ascii
         c = Raw(int(m.info["frontends"][0]["imap"].rsplit(":", 1)[1]), timeout=60)
         c.line()
-        said(c, b"AUTHENTICATE PLAIN " + base64.b64encode(f"\0{name}\0secret".encode()))
+        said(c, b"AUTHENTICATE PLAIN " + base64.b64encode(f"\0{name}\0secret1234".encode()))
         said(c, "SELECT INBOX")
         assert "news" in said(c, 'LIST "" *')
     m.roost("domain", "set", "müller.example", "--add-admin", "uwe")
@@ -183,7 +183,7 @@ def test_namesakes_in_two_domains(m):
 def test_tables_report_new_domains(m, tmp_path):
     (tmp_path / "users.csv").write_text("name;password\n" + "".join(f"u{i}@table.example;\n" for i in range(20)) + ";\n;;;;\n")
     assert m.roost("user", "create", "--csv", str(tmp_path / "users.csv")).stderr.count("added the domain table.example") == 1
-    (tmp_path / "passwd").write_text("a@passwd.example:{PLAIN}secret\nb@passwd.example:{PLAIN}secret\n")
+    (tmp_path / "passwd").write_text("a@passwd.example:{PLAIN}secret1234\nb@passwd.example:{PLAIN}secret1234\n")
     assert m.roost("user", "import-logins", str(tmp_path / "passwd")).stderr.count("added the domain passwd.example") == 1
 
 

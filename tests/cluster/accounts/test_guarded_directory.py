@@ -18,7 +18,7 @@ REFUSED = "restrict_backends forbids"
 
 
 def new_site(members=("a1",)):
-    m = Murder(users=("filed",), backends={"backenda": list(members), "backendb": ["b1"]}, restrict_backends=True, limits={"sendmail": "/bin/true"})
+    m = Murder(users=("filed",), backends={"backenda": list(members), "backendb": ["b1"]}, limits={"sendmail": "/bin/true"})
     m.add_directory_status()
     return m
 
@@ -177,7 +177,7 @@ def test_a_backend_gets_no_hash_of_a_chosen_password_of_an_administrator(site):
 
 
 def test_mail_creates_the_inbox_of_a_user_whom_only_the_frontend_knows():
-    with Murder(users=(), restrict_backends=True, limits={"autocreate_post": "yes"}) as m:
+    with Murder(users=(), limits={"autocreate_post": "yes"}) as m:
         with open(m.users, "a") as f:
             f.write(scram_line("filed", PASSWORD))
         front = m.add_frontend({"autocreate_post": "yes"})

@@ -17,7 +17,7 @@ STRIDE = 4  # between the steps at which the master stalls
 
 @pytest.fixture
 def m():
-    cluster = Murder(backends={"backenda": ["a1", "a2"]}, loops=1)
+    cluster = Murder(backends={"backenda": ["a1", "a2"]}, loops=1, site=False)
     try:
         cluster.start().expect_event("backend.loop.hangs")
         wait_for(lambda: registry.connect(cluster).get("site/id"), "the cluster keeps accounts")

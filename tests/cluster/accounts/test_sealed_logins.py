@@ -102,7 +102,7 @@ def outcome(m, name, password=PASSWORD, at=None):
 
 @pytest.fixture
 def site():
-    with separated.Site(public_name="mail.example.org", public_ports="https=443") as m:
+    with separated.Site({"restrict_backends": None}, public_name="mail.example.org", public_ports="https=443") as m:
         prepare(m)
         m.create_account("ann", "backenda")
         m.http = f"127.0.0.1:{m.front.http}"

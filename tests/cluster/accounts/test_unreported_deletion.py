@@ -12,7 +12,7 @@ from tools import roost
 @pytest.fixture
 def m():
     """With a Cyrus server in the cluster, renames and deletions are not jobs."""
-    m = Murder()
+    m = Murder(site=False)
     m.mupdate.values["members-cyrus"] = "cyrus1=127.0.0.1:1"
     m.start()
     roost("mailbox", "give-up", "cyrus", "-C", m.dir + "/admin.conf")

@@ -8,7 +8,7 @@ import types
 import pytest
 
 from local import ADMIN, LocalMurder
-from roost import ROOST, wait_for
+from roost import PASSWORD, ROOST, wait_for
 
 SHA512 = "$6$saltstring$svn8UoSVapNtMuq1ukKS4tPQd8iKwSMHWjl/O817G3uBnIFNjnQJuesI68u4OTLiBFdcbYEdFCoEOfaS35inz1"  # of "Hello world!"
 FOLDERS = {"INBOX": "", "Sent": "\\Sent", "Drafts": "\\Drafts", "Trash": "\\Trash", "Junk": "\\Junk", "Archive": "\\Archive"}
@@ -20,11 +20,11 @@ def site():
         yield m
 
 
-def create(m, *args, text="secret\n", check=True):
+def create(m, *args, text="secret1234\n", check=True):
     return m.roost("user", "create", *args, "--murder", m.dir, text=text, check=check)
 
 
-def log_in(m, user, password="secret"):
+def log_in(m, user, password=PASSWORD):
     host, port = m.info["frontends"][0]["imap"].rsplit(":", 1)
     c = imaplib.IMAP4(host, int(port), timeout=60)
     c.login(user, password)
@@ -65,7 +65,7 @@ def test_a_host_without_users_file_reads_a_password_only_from_its_own_pipe(site,
     with open(site.daemon("frontend1")["config"]) as f:
         (tmp_path / "admin.conf").write_text(re.sub(r"(?m)^(?!mupdate_(server|port)).*\n", "", f.read()) + f"mupdate_authname: admin\nmupdate_password: {ADMIN}\n")
     command = f"{ROOST} user create -C {tmp_path}/admin.conf"
-    script = f"echo secret | {command} piped; printf 'loop1\\nloop2\\n' | while read name; do {command} $name; true; done"
+    script = f"echo secret1234 | {command} piped; printf 'loop1\\nloop2\\n' | while read name; do {command} $name; true; done"
     said = subprocess.run(["sh", "-c", script], check=True, capture_output=True, text=True).stdout
     assert re.findall(r"(\w+): login created", said) == ["piped"]
     assert re.findall(r"(\w+): INBOX created", said) == ["piped", "loop1", "loop2"]
@@ -157,7 +157,7 @@ def test_a_table_is_checked_before_anybody_is_created(site, tmp_path):
 def test_a_spreadsheet_may_have_a_title_further_columns_and_line_breaks(site, tmp_path, user, separator, end):
     display_name = "Ann Lee" if separator == "\t" else '"Ann\nLee"'
     rows = ["Staff list, by department|||", "|||", "Name|Department|Display name|Password",
-            f'{user}1|"Sales\n\n# north|""east"""|{display_name}|secret', f"{user}2|||", "```"]
+            f'{user}1|"Sales\n\n# north|""east"""|{display_name}|secret1234', f"{user}2|||", "```"]
     (table := tmp_path / "users.csv").write_bytes("\n".join(rows).replace("|", separator).replace("\n", end).encode())
     r = create(site, "--csv", str(table))
     assert r.stdout.startswith("2 created") and "column 2 (Department) is not known" in r.stderr and "the header is in line 3" in r.stderr
@@ -169,7 +169,7 @@ def test_a_spreadsheet_may_have_a_title_further_columns_and_line_breaks(site, tm
 def test_a_table_is_created_through_a_failover(site, tmp_path):
     table = tmp_path / "users.csv"
     rows = [f'u{i};{SHA512};;"Doe; U{i}";1G' for i in range(200)]
-    table.write_text("\r\n".join(["\ufeffName;Hash;Password;Display Name;Quota", *rows, "pia;;secret;;", "mary;;other;;"]))
+    table.write_text("\r\n".join(["\ufeffName;Hash;Password;Display Name;Quota", *rows, "pia;;secret1234;;", "mary;;other;;"]))
     master = site.wait_master("backenda")
     command = subprocess.Popen([ROOST, "user", "create", "--csv", table, "--murder", site.dir], stdout=subprocess.PIPE, text=True)
     wait_for(lambda: site.own_status(master)["registry"]["records"] > 300, "the master has accounts to create", pause=0.001)

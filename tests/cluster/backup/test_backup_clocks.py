@@ -20,7 +20,7 @@ def test_a_jump_expires_no_backup_and_a_test_that_hangs_is_overdue(tmp_path):
     with S3Server() as s3:
         m = Murder(users=["fred"], backends={"backenda": ["backenda1"]},
                    limits={**s3.settings, "backup_url": s3.url(), "archive_key_file": key, "backup_interval_s": 0, "backup_keep_s": 300,
-                           "backup_test_interval_s": 300})
+                           "backup_test_interval_s": 300}, site=False)
         member = m.members["backenda1"]
         clock = Clock(member)
         m.start()

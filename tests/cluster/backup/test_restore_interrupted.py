@@ -46,7 +46,7 @@ def tree(admin):
 
 
 def test_a_user_restore_can_be_interrupted_at_every_command(tmp_path):
-    m = Murder(limits={"delete_mode": "immediate"}).start()
+    m = Murder(limits={"delete_mode": "immediate"}, site=False).start()
     line = BreakingLine(m.first.imap)
     directory = Redirect(m.mupdate_port, m.first.imap, line.port)
     try:

@@ -8,7 +8,7 @@ from tools import run, write_admin_config
 
 
 def test_status_recommends_replace_after_an_exact_restore():
-    m = Murder(backends={"backenda": ["a1", "a2"]})
+    m = Murder(backends={"backenda": ["a1", "a2"]}, site=False)
     m.mupdate.values["admin_listen"] = page = f"127.0.0.1:{free_port()}"
     admin, backup = m.dir + "/admin.conf", m.dir + "/backup"
     write_admin_config(admin, m.mupdate_port)

@@ -35,7 +35,7 @@ class OldSite:
         return self.m.roost(*self.expand(words).split(), **more)
 
     def logins(self, *names):
-        (self.folder / "logins").write_text("".join(f"{name}@{self.domain}:{{PLAIN}}secret\n" for name in names))
+        (self.folder / "logins").write_text("".join(f"{name}@{self.domain}:{{PLAIN}}secret1234\n" for name in names))
         self.m.roost("user", "import-logins", self.folder / "logins")
 
     def users(self, *names):

@@ -14,7 +14,7 @@ from cryptography import x509
 
 from hosts import Host, add_address, edit, own_network, roost
 from network import Namespaces, has_ipv6, has_namespaces
-from roost import ROOST, wait_for
+from roost import PASSWORD, ROOST, wait_for
 
 FOUR = "--mupdate dir.test --server backenda=a1.test,A2.test --frontend f1.test,f2.test --public-name mail.test".split()
 
@@ -219,7 +219,7 @@ def deliver_and_count(site, address, user):
         lmtp.login("mta", (site / "passwords/mta").read_text().strip())
         lmtp.sendmail("me@example.org", [f"{user}@example.org"], "Subject: Hello\n\nIt works.\n")
     with imaplib.IMAP4_SSL(address, ssl_context=tls, timeout=30) as imap:
-        imap.login(user, "secret")
+        imap.login(user, PASSWORD)
         return int(imap.select()[1][0])
 
 

@@ -12,7 +12,7 @@ import pytest
 
 from certificates import PublicCa, presented
 from hosts import Host, add_address, edit, own_network, roost
-from roost import ROOST, wait_for
+from roost import PASSWORD, ROOST, wait_for
 
 ADDRESS = "192.0.2.1"
 
@@ -43,7 +43,7 @@ def test_a_renewal_under_load_fails_nothing(host, tmp_path):
 
     def log_in():
         imap = imaplib.IMAP4_SSL(ADDRESS, ssl_context=tls, timeout=60)
-        imap.login("fred", "secret")
+        imap.login("fred", PASSWORD)
         assert imap.select()[0] == "OK"
         return imap
 
@@ -96,7 +96,7 @@ def test_the_tools_work_beside_public_certificates(host, tmp_path):
         return subprocess.run([*mounted, *command], capture_output=True, timeout=60).returncode == 0
 
     def earlier_tool_works(name):
-        return works("curl", "--noproxy", "*", "--ssl-reqd", "--cacert", tmp_path / "ca.pem", "-u", "fred:secret", f"imap://{name}/")
+        return works("curl", "--noproxy", "*", "--ssl-reqd", "--cacert", tmp_path / "ca.pem", "-u", "fred:secret1234", f"imap://{name}/")
 
     tool = ROOST, "session", "list", "-C", host.etc / "admin.conf"
 

@@ -19,7 +19,7 @@ class Containers:
     """A mupdate server, a pair and a frontend. The leases are so long that only the witness can cause a failover."""
 
     def __init__(self):
-        self.plan = plan = Murder(backends={"backenda": ["a1", "a2"]}, limits={"lease_ms": 60000})
+        self.plan = plan = Murder(backends={"backenda": ["a1", "a2"]}, limits={"lease_ms": 60000}, site=False)
         Path(plan.config).unlink()
         self.secret, self.imap, self.api = Path(plan.dir, "password"), free_port(), f"127.0.0.1:{free_port()}"
         self.secret.write_text(PASSWORD + "\n")

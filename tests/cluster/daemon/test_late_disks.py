@@ -46,7 +46,7 @@ def point():
 
 @pytest.fixture
 def site(point):
-    m = Murder(loops=1)
+    m = Murder(loops=1, site=False)
     roost("archive", "new-key", f"{m.dir}/key")
     m.first.values.update(archive_url=point / "deep/archive", archive_key_file=f"{m.dir}/key", archive_cache_size=0)
     yield m

@@ -14,7 +14,7 @@ LONG = {"drain_at_stop": "yes", "drain_commands_ms": 600000}
 
 @pytest.fixture(scope="module")
 def pair():
-    s = Server(partitions=("two",), lease_ms=2000, **LONG).begin()
+    s = Server(partitions=("two",), lease_ms=2000, site=True, **LONG).begin()
     yield s
     s.stop()
 

@@ -12,7 +12,7 @@ from cryptography.hazmat.primitives.asymmetric import rsa
 
 from certificates import PublicCa, certificate, presented, unverified
 from login import Client
-from roost import Murder, free_port, http, reload, status
+from roost import Murder, free_port, http, metrics_of, reload, status
 from tools import roost
 
 
@@ -143,7 +143,7 @@ def test_expiry_is_reported_for_each(site):
     assert presented(site.imaps, "over.example.org") == site.wildcard
     assert re.findall(r"expires_soon .*certificate=(\S+)", site.front.text()) == ["late"]
     assert problems(site.front, "public certificate") == {"The public certificate late", "The public certificate over"}
-    assert http(f"127.0.0.1:{site.front.admin}", "/metrics")[1].count('\nroost_tls_public_certificate_expires_seconds{name="') == 6
+    assert metrics_of(site.front).count('\nroost_tls_public_certificate_expires_seconds{name="') == 6
     shutil.rmtree(site.dir)
     site.ca.issue(site.dir / "only", "mail.example.org", days=(-91, -1))
     reload(site.front)

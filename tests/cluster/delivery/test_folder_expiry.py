@@ -11,7 +11,7 @@ from wrong_clock import DAY, Clock, wait_for_doubt, wait_for_trust
 
 @pytest.fixture(name="m")
 def server_with_clock():
-    m = Murder(limits={"specialuse_trash": "Trash", "specialuse_junk": "Junk"})
+    m = Murder(limits={"specialuse_trash": "Trash", "specialuse_junk": "Junk"}, site=False)
     m.clock = Clock(m.mupdate, m.first)
     m.start().create_user("fred")
     wait_for(lambda: status(m.first)["keeps_accounts"], "accounts are kept")

@@ -34,7 +34,7 @@ def configure(m):
 @pytest.fixture(scope="module")
 def m():
     m = Murder(users=["fred", "mary", "bob"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, partitions=["two"],
-               limits={"journal_segment_size": "1M"})
+               limits={"journal_segment_size": "1M"}, site=False)
     configure(m)
     m.a, m.b = m.members.values()
     m.smtp = mta.Smtp()

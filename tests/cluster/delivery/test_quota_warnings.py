@@ -140,6 +140,6 @@ def test_jmap_fills_a_mailbox_with_other_thresholds():
 
 @pytest.mark.parametrize("value", ["80%", "101", "many"])
 def test_a_wrong_threshold_is_refused(value):
-    member = Murder(limits={"quota_warnings": value}).first
+    member = Murder(limits={"quota_warnings": value}, site=False).first
     member.write()
     assert "needs numbers from 0 to 100" in roost("backend", member, status=None)

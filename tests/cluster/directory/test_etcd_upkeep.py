@@ -37,7 +37,7 @@ def report(m):
 
 
 def test_the_status_and_create_report_a_full_etcd(etcd):
-    m = Murder(backends={"backenda": ["backenda1"], "backendb": ["backendb1"]})
+    m = Murder(backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, site=False)
     m.mupdate.admin = free_port()
     m.mupdate.values.update(directory_store="etcd", etcd_endpoints=etcd.endpoints[0], admin_listen=f"127.0.0.1:{m.mupdate.admin}")
     m.expected.update({"directory.etcd.unreachable", "directory.write.failed"})

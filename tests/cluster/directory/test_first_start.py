@@ -15,7 +15,7 @@ PAIR = {"backenda": ["backenda1", "backenda2"]}
 
 @contextlib.contextmanager
 def site(backends, **limits):
-    m = Murder(backends=backends, limits=limits)
+    m = Murder(backends=backends, limits=limits, site=False)
     m.mupdate.admin = free_port()
     m.mupdate.values.update(new_servers_wait="yes", admin_listen=f"127.0.0.1:{m.mupdate.admin}")
     write_admin_config(m.dir + "/admin.conf", m.mupdate_port)

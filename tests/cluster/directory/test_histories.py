@@ -14,7 +14,7 @@ from roost import http, kill_together, wait_for
 
 @contextlib.contextmanager
 def serving(count=2, directory_keys=(), **options):
-    site = Server(count, **{"partitions": ("two",), **options})
+    site = Server(count, site=True, **{"partitions": ("two",), **options})
     site.add_directory_status()
     site.mupdate.values.update(directory_keys)
     site.store = site.dir + "/mupdate/directory"

@@ -6,7 +6,7 @@ from roost import Murder
 
 
 def test_servers_never_give_the_same_uidvalidity():
-    m = Murder(backends={"backendc": ["c"], "backenda": ["a"], "backendb": ["b"]})
+    m = Murder(backends={"backendc": ["c"], "backenda": ["a"], "backendb": ["b"]}, site=False)
     m.start()
     try:
         sessions = [m.raw(d.imap).login("admin") for d in m.members.values()]

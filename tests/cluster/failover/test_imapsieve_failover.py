@@ -7,7 +7,7 @@ import signal
 import pytest
 
 from managesieve import ManageSieve, install
-from roost import PASSWORD, Murder, http, roost, wait_for
+from roost import PASSWORD, Murder, http, metrics_of, roost, wait_for
 
 COPIES = 512
 
@@ -108,7 +108,7 @@ def test_scripts_that_cannot_run_are_counted_and_listed(m, tmp_path):
     wait_for(lambda: counts() == [2, 0], "the next master counts")
     m.roost("user", "move", "fred", "backendb")
     wait_for(lambda: counts() == [1, 1], "the count moves with the user")
-    assert re.search(r"(?m)^roost_sieve_failing_scripts\S* 1$", http(f"127.0.0.1:{m.members['backendb1'].admin}", "/metrics")[1])
+    assert re.search(r"(?m)^roost_sieve_failing_scripts\S* 1$", metrics_of(m.members["backendb1"]))
     ManageSieve(m.front.sieve, "fred").put("part", "keep;")
     install(m.front.sieve, "bob", "keep;")
     wait_for(lambda: counts() == [0, 0], "the repairs are noticed")

@@ -17,7 +17,7 @@ LARGE = b"Subject: large\r\n\r\n" + b"".join(b"line %05d %s\r\n" % (i, b"x" * 98
 
 @pytest.fixture(scope="module")
 def pair():
-    p = Pair(journal_segment_size="64M", imap_progress_ms=1).start()
+    p = Pair(journal_segment_size="64M", imap_progress_ms=1, site=True).start()
     p.add_frontend()
     p.fill([LARGE, b"Subject: small\r\n\r\n"]).logout()
     yield p

@@ -22,7 +22,7 @@ def fail_over_and_lose_the_request(m, relay, disconnect):
 
 
 def test_the_master_joins_the_same_mupdate_server_again():
-    m = Murder(backends={"backenda": ["backenda1", "backenda2"]})
+    m = Murder(backends={"backenda": ["backenda1", "backenda2"]}, site=False)
     m.companions.append(relay := Relay(m.mupdate_port))
     m.first.values["mupdate_port"] = relay.port
     try:
@@ -33,7 +33,7 @@ def test_the_master_joins_the_same_mupdate_server_again():
 
 
 def test_a_request_is_not_repeated_to_the_next_master():
-    m = Murder(backends={"backenda": ["backenda1", "backenda2", "backenda3"]})
+    m = Murder(backends={"backenda": ["backenda1", "backenda2", "backenda3"]}, site=False)
     m.companions.append(relay := Relay(m.mupdate_port))
     m.first.values["mupdate_port"] = relay.port
     try:

@@ -79,7 +79,7 @@ def listed(pair, name):
 
 @pytest.fixture(scope="module")
 def pair():
-    m = Murder(users=["fred", "bob"], backends={"backenda": ["backenda1", "backenda2"]})
+    m = Murder(users=["fred", "bob"], backends={"backenda": ["backenda1", "backenda2"]}, site=False)
     m.lines = {n: Line(m.mupdate_port) for n in m.members}
     for name, d in m.members.items():
         d.values["mupdate_port"] = m.lines[name].port

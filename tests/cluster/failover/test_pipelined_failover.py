@@ -33,7 +33,7 @@ class Detours(Relay):
 
 @pytest.fixture(scope="module")
 def server():
-    s = Server(partitions=("two",), lease_ms=1000).begin()
+    s = Server(partitions=("two",), lease_ms=1000, site=True).begin()
     s.detours = Detours(s)
     s.add_frontend({"mupdate_port": s.detours.port})
     wait_for(lambda: "XOPERATION" in Proxy(s.master().imap).capabilities, "the format level is in force")

@@ -101,7 +101,7 @@ def one():
     made = []
 
     def make(before=None, **limits):
-        made.append(Murder(users=["fred"], limits={"log_level": "info", **limits}))
+        made.append(Murder(users=["fred"], limits={"log_level": "info", **limits}, site=False))
         if before:
             before(made[-1])
         made[-1].start()

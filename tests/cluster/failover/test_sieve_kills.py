@@ -13,7 +13,7 @@ from local import Lmtp, Refused
 from managesieve import install
 from move_workload import Worker
 from retrying import retried
-from roost import SEED, Murder, free_port, http, wait_for
+from roost import SEED, Murder, free_port, metrics_of, wait_for
 
 USERS = ("fred", "bob", "ann", "carl")
 EACH = 500
@@ -101,7 +101,7 @@ def test_effects_are_had_once(tmp_path, request):
     def redirected():
         return set(re.findall(r"^away@example.org <(\S+)@x>$", relay.path.read_text(), re.M))
     wait_for(lambda: redirected() == {f"{user}-{n}" for user in USERS for n in range(0, EACH, 10)}, "all redirects are sent", 120)
-    wait_for(lambda: all("roost_outbox_jobs 0\n" in http(f"127.0.0.1:{d.admin}", "/metrics")[1] for d in m.members.values()), "the outbox is empty", 120)
+    wait_for(lambda: all("roost_outbox_jobs 0\n" in metrics_of(d) for d in m.members.values()), "the outbox is empty", 120)
     for user in USERS:
         for box, numbers in ("All", range(EACH)), ("INBOX", range(0, EACH, 2)), ("Second", range(1, EACH, 2)), ("Far", range(100, EACH, 100)):
             assert retried(lambda user=user, box=box: stored(m, user, box)) == (list(numbers), EACH if box == "All" else 0, 0), (user, box)

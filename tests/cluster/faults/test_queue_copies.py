@@ -9,7 +9,7 @@ import pytest
 from local import Lmtp
 from postfix_queue import PostfixQueue
 from queue_copies import CopyingHost, cluster, contents, new_id, queue_file
-from roost import Murder, http, metric, roost, wait_for
+from roost import Murder, http, metric, metrics_of, roost, wait_for
 from wrong_clock import Clock
 
 LARGE = "\n".join(["x" * 900] * 700)  # two pieces
@@ -90,7 +90,7 @@ def test_a_host_that_makes_no_copies_does_not_hide_its_parked_mail():
         one.boot()
         wait_for(lambda: "queue_copies_stuck" in problems(front), "the warning", 60)
         assert one.places() == {queue_id: "hold"}
-        assert "roost_queue_copies_up" not in http(f"127.0.0.1:{front.admin}", "/metrics")[1]
+        assert "roost_queue_copies_up" not in metrics_of(front)
 
 
 def test_a_member_on_the_same_host_is_no_copy_and_min_copies_defers():

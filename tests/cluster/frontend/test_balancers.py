@@ -14,7 +14,7 @@ import pytest
 import scratch
 from afternoon import HAPROXY
 from certificates import certificate
-from roost import PASSWORD, ROOST, ROOT, Murder, Raw, free_port, http, reload, terminate, wait_for
+from roost import PASSWORD, ROOST, ROOT, Murder, Raw, free_port, metrics_of, reload, terminate, wait_for
 from tools import write_admin_config
 
 BALANCER, CLIENT = "127.0.0.41", "127.0.0.77"
@@ -159,7 +159,7 @@ def test_received_names_the_client(m, daemon, connect):
 
 def test_failed_logins_count_for_the_client(daemon, connect):
     def slowed():
-        return int(re.search(r"(?m)^roost_login_slowed_addresses (\d+)", http(f"127.0.0.1:{daemon.admin}", "/metrics")[1])[1])
+        return int(re.search(r"(?m)^roost_login_slowed_addresses (\d+)", metrics_of(daemon))[1])
     before = slowed()
     for address in "198.51.100.1", "198.51.100.2", "::ffff:198.51.100.2", "127.0.0.9":
         assert connect(daemon.imap, v2(address, WITH_TLS)).cmd("LOGIN bob wrong")[1].startswith("NO")

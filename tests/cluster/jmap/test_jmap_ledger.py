@@ -188,7 +188,7 @@ def test_a_split_account_names_the_cure(cluster):
 
 @pytest.mark.slow
 def test_mail_and_events_are_read_and_destroyed_on_a_full_disk(small_disk):
-    with Server(1, [small_disk("32m")]) as s, contextlib.closing(Client(s.m.add_frontend(web=True), "fred")) as user:
+    with Server(1, [small_disk("32m")], site=True) as s, contextlib.closing(Client(s.m.add_frontend(web=True), "fred")) as user:
         for number in range(60):
             assert s.takes(b"X-Number: %d\r\n" % number + LARGE)
         replica = Replica(user, user.account)

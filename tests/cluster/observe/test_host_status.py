@@ -5,7 +5,7 @@ import shutil
 
 from api import Api, basic
 from host_records import keep_backups_on, planned, write_joined, write_plan, write_reports
-from roost import PASSWORD, Murder, http, kill_together, wait_for
+from roost import PASSWORD, Murder, http, kill_together, metrics_of, wait_for
 
 
 @contextlib.contextmanager
@@ -70,7 +70,7 @@ def test_a_lost_host_is_one_problem_on_every_display():
         assert "host2.example.org down backenda2, frontend2" in " ".join(m.roost("status").split())
         assert "host2.example.org</th><td class=state><span>down" in http(f"127.0.0.1:{front.admin}", "/")[1]
         for daemon in front, m.first, m.mupdate:
-            problems = [line for line in http(f"127.0.0.1:{daemon.admin}", "/metrics")[1].splitlines() if line.startswith("roost_problem{")]
+            problems = [line for line in metrics_of(daemon).splitlines() if line.startswith("roost_problem{")]
             assert problems == ['roost_problem{kind="host_down",severity="warning",subject="host2.example.org"} 1']
 
         hosts[1]["maintenance"] = True

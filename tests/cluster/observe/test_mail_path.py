@@ -11,7 +11,7 @@ import released
 from imap_commands import messages
 from local import Lmtp
 from probed_mta import Milter, Relay, look_up, signer
-from roost import Murder, free_port, http, metric, reload, status, wait_for
+from roost import Murder, free_port, metric, metrics_of, reload, status, wait_for
 from tools import roost, write_admin_config
 
 RESULTS = b"Authentication-Results: mail.example.org;\r\n\tnone\r\n"
@@ -104,7 +104,7 @@ def test_probes_reach_each_server_and_leave_nothing(host):
         ("delivery", "backenda"), ("delivery", "backendb")}
     assert "Postfix, Rspamd, Incoming mail, The filter, Outgoing mail, Signing, Delivery to backenda, Delivery to backendb" in host.admin("status")
     assert metric(host.frontend, "roost_mail_path_proved") == 1
-    assert 'roost_mail_path_part_up{part="delivery",target="backendb"} 1' in http(f"127.0.0.1:{host.frontend.admin}", "/metrics")[1]
+    assert 'roost_mail_path_part_up{part="delivery",target="backendb"} 1' in metrics_of(host.frontend)
     assert {mail.sender for mail in host.incoming.mails() + host.outgoing.mails()} == {"<>"}
     assert messages(host.m.raw().login("fred")) == 0 and status(host.frontend)["accepted"] == 0
     assert not any(" mail.message." in d.text() for d in (host.frontend, *host.m.members.values()))

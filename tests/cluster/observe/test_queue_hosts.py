@@ -10,7 +10,7 @@ import pytest
 from api import Api, basic
 from local import Lmtp
 from postfix_queue import PostfixQueue
-from roost import PASSWORD, Murder, http, wait_for
+from roost import PASSWORD, Murder, http, metrics_of, wait_for
 from tools import roost, write_admin_config
 
 KEYS = {"virtdomains": "userid", "defaultdomain": "example.org"}
@@ -159,7 +159,7 @@ def test_problems_and_metrics(m):
         assert "frontend2: " in m.tool("queue", "hold", "AGED01", "--host", "frontend2", status=3)
         assert (result := m.api.get("/queue"))["count"] == 3 and not result["complete"] and "does not listen" in result["hosts"][1]["reason"]
         wait_for(lambda: problems(m) == {("queue_old", "frontend1"), ("queue_held", "frontend1"), ("queue_service_down", "frontend2")}, "the problems")
-        metrics = dict(line.split() for line in http(f"127.0.0.1:{m.frontends[0].admin}", "/metrics")[1].splitlines() if line.startswith("roost_queue"))
+        metrics = dict(line.split() for line in metrics_of(m.frontends[0]).splitlines() if line.startswith("roost_queue"))
         assert (metrics["roost_queue_deferred_messages"], metrics["roost_queue_held_messages"], metrics["roost_queue_service_up"]) == ("1", "1", "1")
         assert 7200 <= int(metrics["roost_queue_oldest_seconds"]) < 90000
         (two.dir / "message_size_limit").write_text(f"{1 << 60}\n")

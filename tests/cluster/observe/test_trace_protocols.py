@@ -26,7 +26,7 @@ def m(tmp_path_factory):
     with own_network():
         add_address(REMOTE)
         cert, key = certificate(tmp_path_factory.mktemp("tls"), REMOTE)
-        m = Murder(users=["fred"], limits={"search_index": "no", "tls_server_cert": cert, "tls_server_key": key})
+        m = Murder(users=["fred"], limits={"search_index": "no", "tls_server_cert": cert, "tls_server_key": key}, site=False)
         disk = shutil.disk_usage(m.dir)
         if disk.free < min(disk.total / 5, 2 << 30):
             pytest.skip("the record pauses on a disk that is nearly full")

@@ -160,7 +160,7 @@ def test_user_changes_right_after_a_move(m, line, where):
 
 
 def test_full_target_leaves_all_where_it_is(small_disk):
-    m, disk = Murder(limits={**SMALL_BATCHES, "journal_segment_size": "1M", "compression_level": 0}), small_disk("16m")
+    m, disk = Murder(limits={**SMALL_BATCHES, "journal_segment_size": "1M", "compression_level": 0}, site=False), small_disk("16m")
     m.first.values["partition-small"] = f"{disk}/mail"
     m.expect_event("driver.turn.refused")
     m.expect_event("driver.compaction.failed")

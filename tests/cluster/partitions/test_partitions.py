@@ -14,7 +14,7 @@ from roost import ROOST, kill_together, wait_for
 
 @pytest.fixture(scope="module")
 def pair():
-    s = Server(digest_interval_s=1).begin()
+    s = Server(digest_interval_s=1, site=True).begin()
     yield s
     s.stop()
 

@@ -154,7 +154,7 @@ def test_the_number_is_raised_by_a_rolling_restart_and_lowered_without_hiding_ma
 
 @pytest.mark.parametrize("writers", [4, 32])
 def test_stored_data_gets_writers_by_one_line(writers):
-    m = Murder(users=["bob"], limits={"journal_segment_size": "128K", "index_map_size": "16M", "writers": writers})
+    m = Murder(users=["bob"], limits={"journal_segment_size": "128K", "index_map_size": "16M", "writers": writers}, site=False)
     os.rmdir(f"{m.dir}/mupdate")
     with tarfile.open(f"{ROOT}/tests/released/level-4.tar.xz") as tar:
         tar.extractall(m.dir)

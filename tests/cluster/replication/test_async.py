@@ -174,7 +174,7 @@ def test_salvage_goes_on_after_kills_of_both():
 
 def test_deliveries_through_a_frontend_are_there_once():
     """The frontend sends again, to the new master, what the old one had not answered; the old one may have it on its disk."""
-    with Pair() as p:
+    with Pair(site=True) as p:
         p.m.create_user("fred")
         front = p.m.new_frontend("front", {
             "member": "front", "configdirectory": p.m.dir + "/front", "users_file": p.m.users, "admins": "admin",

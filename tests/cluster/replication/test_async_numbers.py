@@ -28,7 +28,7 @@ def add(c, name, mark):
 
 
 def test_numbers_of_a_lost_master_are_not_given_again():
-    with Pair() as p:
+    with Pair(site=True) as p:
         p.m.create_user("fred")
         wait_for(lambda: p.status(p.one)["format_level"] >= 1, "both are known to leave numbers out")
         one = client(p, p.one)

@@ -4,7 +4,7 @@ import subprocess
 
 import sync_peer as sync
 from repair import Pair, bodies
-from roost import ROOST, http, status, wait_for
+from roost import ROOST, metrics_of, status, wait_for
 from sync_peer import FakeMaster
 from tools import write_admin_config
 
@@ -27,7 +27,7 @@ def test_a_pair_compares_and_finds_nothing():
         for m in p.members.values():
             s = status(m)
             assert s["differences"] == 0 and "differs_in" not in s
-            assert "roost_digest_differences_total 0" in http(f"127.0.0.1:{m.admin}", "/metrics")[1]
+            assert "roost_digest_differences_total 0" in metrics_of(m)
         c.logout()
     finally:
         p.stop()

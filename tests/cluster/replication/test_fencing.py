@@ -14,7 +14,7 @@ pytestmark = pytest.mark.smoke
 
 @pytest.fixture
 def pair():
-    m = Murder(backends={"backenda": ["backenda1", "backenda2"]}, limits={"lease_ms": 2000}, sieve=True)
+    m = Murder(backends={"backenda": ["backenda1", "backenda2"]}, limits={"lease_ms": 2000}, sieve=True, site=False)
     m.start_pair()
     yield m
     m.stop()

@@ -9,7 +9,7 @@ import pytest
 import move_workload
 from imap_commands import must
 from packed_mail import ATTACHMENT, message, packs
-from roost import http, reload, status, wait_for
+from roost import metrics_of, reload, status, wait_for
 from server import Server
 from tools import roost, tool
 from traces import Secret, traces
@@ -93,7 +93,7 @@ def test_a_filling_member_is_no_complete_copy_and_resumes():
         assert Path(s.new.values["partition-default"], "floor").read_text() == "filling\n", "earlier releases accept any number"
         shown = roost("status", s.first, status=None)
         assert "has all new mail, but still lacks old mail" in shown and re.search(r"copy, filling: \d+%", shown), shown
-        assert "\nroost_filling 1\n" in http(f"127.0.0.1:{s.new.admin}", "/metrics")[1]
+        assert "\nroost_filling 1\n" in metrics_of(s.new)
         assert "still receiving old mail" in roost("wait", "in-sync", "0", s.new, status=1)
         assert "has not received all old mail" in roost("backup", s.dir + "/backup", "--force", s.new, status=1)
         roost("promote", "backenda", s.new.name, s.new, status=1)

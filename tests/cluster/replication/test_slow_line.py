@@ -11,7 +11,7 @@ MESSAGE = b"Subject: large\r\n\r\n" + (b"x" * 76 + b"\r\n") * 25000 + b"the end\
 
 
 def test_large_message_reaches_the_replica():
-    m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]}, limits={"lease_ms": 300, "log_level": "info"})
+    m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]}, limits={"lease_ms": 300, "log_level": "info"}, site=False)
     one, two = m.members.values()
     relay = Relay(int(one.values["sync_listen"].split(":")[1]), records=True, rate=RATE)
     two.values["sync_peers"] = re.sub(r"(backenda1=127.0.0.1:)\d+", rf"\g<1>{relay.port}", two.values["sync_peers"])

@@ -20,7 +20,7 @@ from tools import dump, dump_without_lsn
 def master():
     """backenda1 alone: a master whose partner, backenda2, is the test."""
     m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]},
-               limits={"sync_login_timeout_s": 1})
+               limits={"sync_login_timeout_s": 1}, site=False)
     m.members["backendb1"].values["member"] = "backendb1"
     m.mupdate.start()
     m.first.start()
@@ -318,7 +318,7 @@ def test_a_wrong_certificate_is_not_talked_to(tmp_path):
 
 
 def test_a_silent_caller_does_not_hold_up_the_stop():
-    m = Murder(users=[], backends={"backenda": ["backenda1", "backenda2"]}, limits={"sync_login_timeout_s": 60})
+    m = Murder(users=[], backends={"backenda": ["backenda1", "backenda2"]}, limits={"sync_login_timeout_s": 60}, site=False)
     m.mupdate.start()
     m.first.start()
     wait_for(lambda: m.imap("admin"), "the master serves").logout()

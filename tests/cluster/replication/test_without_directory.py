@@ -14,7 +14,7 @@ from tools import run_on
 
 @contextlib.contextmanager
 def server(count=2, partitions=("two",), **limits):
-    s = Server(count, partitions, **limits)
+    s = Server(count, partitions, site=True, **limits)
     try:
         yield s.begin()
     finally:

@@ -14,7 +14,7 @@ from tools import run_on
 
 
 def start_cluster():
-    m = Murder(backends={"backenda": ["backenda1", "backenda2"]}, partitions=["fast"], limits={"journal_segment_size": "4M"})
+    m = Murder(backends={"backenda": ["backenda1", "backenda2"]}, partitions=["fast"], limits={"journal_segment_size": "4M"}, site=False)
     m.start_pair()
     wait_for(lambda: all(page["format_level"] == FORMAT_LEVEL for page in status(m.first)["partitions"].values()), "the level is in force")
     wait_until_journaled(m, m.first, "fred")  # an entry that follows a compaction takes the reserved space again

@@ -14,7 +14,7 @@ from watched import problems
 
 def test_full_replica(small_disk):
     small = small_disk("10m")
-    m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]}, limits={"journal_segment_size": "1M", "log_level": "info"})
+    m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]}, limits={"journal_segment_size": "1M", "log_level": "info"}, site=False)
     try:
         one, two = m.members.values()
         two.values["partition-default"] = f"{small}/mail"
@@ -43,7 +43,7 @@ def test_full_replica(small_disk):
 def test_a_full_replica_keeps_its_copy_until_the_mail_fits_and_then_starts_again(small_disk):
     """The master's journal still has all entries, which would never fit."""
     m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]},
-               limits={**LIMITS, "journal_keep": "1G", "journal_checkpoint": "1G", "expunge_delay": 0})
+               limits={**LIMITS, "journal_keep": "1G", "journal_checkpoint": "1G", "expunge_delay": 0}, site=False)
     one, two = m.members.values()
     two.values["partition-default"] = f"{small_disk('16m')}/mail"
     m.expect_event("driver.follow.refused")
@@ -75,7 +75,7 @@ def pair_with_a_small_replica(small_disk):
 
     def start(partitions=(), **limits):
         m = Murder(users=["fred", "bob"], backends={"backenda": ["backenda1", "backenda2"]}, partitions=partitions,
-                   limits={**LIMITS, "journal_keep": "1G", "journal_checkpoint": "1G", "expunge_delay": 0, "verify_rate": 0, **limits})
+                   limits={**LIMITS, "journal_keep": "1G", "journal_checkpoint": "1G", "expunge_delay": 0, "verify_rate": 0, **limits}, site=False)
         made.append(m)
         m.one, m.two = m.members.values()
         m.disk = small_disk("16m")

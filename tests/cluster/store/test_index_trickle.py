@@ -21,7 +21,7 @@ def test_only_a_search_of_many_recent_messages_causes_a_commit():
         """A request for the status would wake the indexer."""
         return [path.read_bytes() for path in pathlib.Path(m.first.values["partition-default"]).glob("search/*-wal")]
 
-    m = Murder().start()
+    m = Murder(site=False).start()
     m.create_user("fred")
     c = m.raw().login("fred")
     ok(c.cmd("SELECT INBOX"))

@@ -26,7 +26,7 @@ def deliver(member, count, size=20000, user="fred"):
 def pair(limits):
     """A pair in sync, with a user fred; the first member is master. A busy disk can stall a member for the default lease."""
     m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]},
-               limits={"journal_segment_size": "256K", "log_level": "info", "lease_ms": 3000, **limits})
+               limits={"journal_segment_size": "256K", "log_level": "info", "lease_ms": 3000, **limits}, site=False)
     one, two = m.members.values()
     m.start_pair()
     wait_until_journaled(m, one, "fred")  # the tests compare dumps and backups by their last entry
@@ -133,7 +133,7 @@ def test_journal_does_not_grow_for_ever_and_members_stay_the_same():
 def test_full_disk_has_room_for_compaction(small_disk):
     small = small_disk("60m")
     m = Murder(users=["fred"], limits={"journal_segment_size": "256K", "log_level": "info", "journal_checkpoint": "1M",
-                                       "journal_keep": "512K", "compact_rate": "64K", "expunge_delay": "0"})
+                                       "journal_keep": "512K", "compact_rate": "64K", "expunge_delay": "0"}, site=False)
     one = m.first
     one.values["partition-default"] = f"{small}/mail"
     try:

@@ -28,7 +28,7 @@ def is_deferred(answer):
 
 @pytest.mark.parametrize("mode", ["sync", "async"])
 def test_mail_is_deferred_from_the_moment_that_the_replica_stops(mode):
-    m = Murder(backends={"backenda": ["backenda1", "backenda2"]}, limits={"min_copies": 2, "sync_mode": mode, "lease_ms": 4000})
+    m = Murder(backends={"backenda": ["backenda1", "backenda2"]}, limits={"min_copies": 2, "sync_mode": mode, "lease_ms": 4000}, site=False)
     master, replica = m.members.values()
     m.start_pair()
     wait_for(lambda: status(master)["format_level"] > 0, "the format level is raised")
@@ -56,6 +56,6 @@ def test_mail_is_deferred_from_the_moment_that_the_replica_stops(mode):
 
 
 def test_more_copies_than_members_are_refused():
-    m = Murder(limits={"min_copies": 2})
+    m = Murder(limits={"min_copies": 2}, site=False)
     m.first.write()
     assert "all mail would be deferred" in roost("backend", m.first, status=1)

@@ -10,7 +10,7 @@ from wrong_clock import DAY, Clock
 
 @pytest.mark.parametrize("rate, is_overdue", [(1, True), ("1G", False)])
 def test_a_check_that_is_too_slow_is_a_problem(rate, is_overdue):
-    m = Murder(users=["fred"], backends={"backenda": ["backenda1"]}, limits={"verify_rate": rate})
+    m = Murder(users=["fred"], backends={"backenda": ["backenda1"]}, limits={"verify_rate": rate}, site=False)
     member = m.first
     clock = Clock(member, uptime=True)
     m.start().create_user("fred")

@@ -16,7 +16,7 @@ def cluster_on_small_disks(small_disk):
 
     def start(size, partitions=(), **keys):
         m = Murder(backends={"small": ["small1", "small2"], "large": ["large1"]}, partitions=partitions,
-                   limits={"journal_segment_size": "1M", **keys})
+                   limits={"journal_segment_size": "1M", **keys}, site=False)
         made.append(m)
         m.disks = [small_disk(size), small_disk(size)]
         for d, disk in zip(m.members.values(), m.disks):

@@ -17,7 +17,7 @@ pytestmark = pytest.mark.smoke
 @pytest.fixture
 def killed():
     """A cluster whose only member was killed after COUNT messages. Its .versions are those of the index file after each message."""
-    m = Murder().start()
+    m = Murder(site=False).start()
     m.create_user("fred")
     m.partition, m.versions, client = Path(m.first.values["partition-default"]), [], m.imap("fred")
     for number in range(COUNT):

@@ -50,7 +50,7 @@ def connect(m):
 def test_a_nearly_full_disk(small_disk):
     count = 1 << 15
     small = small_disk("200m")
-    m = Murder(users=["fred"], limits=LIMITS)
+    m = Murder(users=["fred"], limits=LIMITS, site=False)
     m.first.values["partition-default"] = f"{small}/mail"
     m.expect_event("driver.turn.refused")
     m.expect_event("store.index.no_room")
@@ -90,7 +90,7 @@ def test_a_nearly_full_disk(small_disk):
 def test_a_deletion_on_a_full_disk_waits_for_a_reader_of_the_index(small_disk):
     """A dump whose output nobody reads keeps its view open, as a slow checkpoint does."""
     small = small_disk("100m")
-    m = Murder(users=["fred"], limits=LIMITS)
+    m = Murder(users=["fred"], limits=LIMITS, site=False)
     m.first.values["partition-default"] = f"{small}/mail"
     m.expect_event("driver.turn.delayed")
     m.expect_event("driver.turn.refused")
@@ -118,7 +118,7 @@ def test_a_deletion_on_a_full_disk_waits_for_a_reader_of_the_index(small_disk):
 
 def test_a_replica_on_a_full_disk_waits_for_a_reader_of_the_index(small_disk):
     small = small_disk("100m")
-    m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]}, limits={**LIMITS, "lease_ms": "8000"})
+    m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]}, limits={**LIMITS, "lease_ms": "8000"}, site=False)
     one, two = m.members.values()
     two.values["partition-default"] = f"{small}/mail"
     m.start_pair()
@@ -150,7 +150,7 @@ def test_a_replica_on_a_full_disk_waits_for_a_reader_of_the_index(small_disk):
 def test_a_replica_whose_disk_is_fuller(small_disk):
     small = small_disk("400m")
     # One command of so many messages may hold a busy machine's writers for longer than the usual lease.
-    m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]}, limits={**LIMITS, "lease_ms": "8000"})
+    m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]}, limits={**LIMITS, "lease_ms": "8000"}, site=False)
     one, two = m.members.values()
     two.values["partition-default"] = f"{small}/mail"
     m.start_pair()
@@ -180,7 +180,7 @@ def test_a_replica_whose_disk_is_fuller(small_disk):
 def test_what_was_expunged_is_let_go_of_on_a_nearly_full_disk(small_disk):
     """That is what makes room: it goes in small steps, which are never refused."""
     small = small_disk("200m")
-    m = Murder(users=["fred"], limits={**LIMITS, "expunge_delay": "3600"})
+    m = Murder(users=["fred"], limits={**LIMITS, "expunge_delay": "3600"}, site=False)
     m.first.values["partition-default"] = f"{small}/mail"
     m.start()
     m.create_user("fred")

@@ -20,7 +20,7 @@ def site_with_clocks():
     made = []
 
     def start(count, one_host=False):
-        m = Murder(backends={"backenda": ["backenda1", "backenda2"][:count]}, limits={"lease_ms": 4000})
+        m = Murder(backends={"backenda": ["backenda1", "backenda2"][:count]}, limits={"lease_ms": 4000}, site=False)
         made.append(m)
         m.clocks = [Clock(m.mupdate, *m.members.values())] if one_host else [Clock(d) for d in m.members.values()]
         m.admin_config = m.dir + "/admin.conf"

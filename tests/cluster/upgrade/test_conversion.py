@@ -23,7 +23,7 @@ FORMATS = {"stored": (), "level-4": (), "level-5": ["fast"], "level-6": ["fast"]
 
 def stored_pair(name, **limits):
     """The released server, not started, with a second member that is empty."""
-    m = Murder(backends={"backenda": ["backenda1", "backenda2"]}, partitions=FORMATS[name], limits={**LIMITS, **limits})
+    m = Murder(backends={"backenda": ["backenda1", "backenda2"]}, partitions=FORMATS[name], limits={**LIMITS, **limits}, site=False)
     with tarfile.open(f"{ROOT}/tests/released/{name}.tar.xz") as tar:
         tar.extractall(m.dir, [entry for entry in tar if entry.name.split("/")[0] in ("backenda1", "mupdate")])
     for member in m.members.values():

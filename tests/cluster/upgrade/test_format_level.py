@@ -24,7 +24,7 @@ def types(raw):
 @pytest.fixture(scope="module")
 def master():
     """backenda1 alone: a master whose partner, backenda2, is the test."""
-    m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]}, limits={"digest_interval_s": 0})
+    m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]}, limits={"digest_interval_s": 0}, site=False)
     m.mupdate.start()
     m.first.start()
     wait_for(lambda: m.imap("admin"), "the master serves").logout()

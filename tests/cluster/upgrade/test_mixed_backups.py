@@ -32,7 +32,7 @@ def test_an_old_member_continues_marked_backups_and_the_master_tests_them(tmp_pa
     key.write_text(os.urandom(32).hex() + "\n")
     with S3Server() as s3:
         m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]},
-                   limits={**s3.settings, "backup_url": s3.url(), "archive_key_file": key, "backup_interval_s": 0})
+                   limits={**s3.settings, "backup_url": s3.url(), "archive_key_file": key, "backup_interval_s": 0}, site=False)
         master, replica = m.members.values()
         new = replica.executable
         master.values["backup_test_interval_s"] = 1

@@ -41,7 +41,7 @@ def test_a_hash_that_a_released_frontend_cannot_verify_is_not_stored(m, tmp_path
     api, cram = Api(f"127.0.0.1:{m.new.api}", basic("admin", PASSWORD)), "{CRAM-MD5}" + "f5" * 32
     wait_for(lambda: api.request("POST", "/users", {"name": "ann", "password": PASSWORD}).status == 201, "the cluster keeps accounts")
     assert api.request("POST", "/users", {"name": "bob", "password_hash": cram}).status >= 400
-    (tmp_path / "passwd").write_text(f"bob:{cram}\ncat:{{PLAIN}}secret\n")
+    (tmp_path / "passwd").write_text(f"bob:{cram}\ncat:{{PLAIN}}secret1234\n")
     (tmp_path / "table").write_text(f"name,hash\nbob,{cram}\n")
     for words in ("import-logins", tmp_path / "passwd"), ("create", "--csv", tmp_path / "table"), ("passwd", "ann", "--hash"):
         done = subprocess.run([ROOST, "user", *words, "-C", m.new.config], input=cram, capture_output=True, text=True, timeout=60, check=False)

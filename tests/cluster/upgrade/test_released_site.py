@@ -22,7 +22,7 @@ from queue_copies import CopyingHost
 from registry import connect, wait_for_wall
 from released_imports import NAMES, SWITCHED, UNSWITCHED, Imports
 from released_site import LEDGER_USER, ORIGINAL_DIR, ORIGINAL_HOST, USERS, ReleasedSite, revision
-from roost import PASSWORD, ROOT, wait_for
+from roost import ROOT, wait_for
 from tools import dump, roost, write_admin_config
 
 ONLY_0_4_0 = pytest.mark.parametrize("stored", ["0.4.0"], indirect=True)
@@ -187,7 +187,7 @@ def lose_and_restore_host(m, shown, tmp_path):
         assert "need the recovery key" in roost(*restore, status=1)
         roost(*restore, "--recovery-key", tmp_path / "second-key")
     assert {name: hashlib.sha256((m.path / name).read_bytes()).hexdigest() for name in shown["files"]} == shown["files"]
-    write_admin_config(m.config, m.mupdate_port, **m.wall_keys)  # the restored file has the original port
+    write_admin_config(m.config, m.mupdate_port, m.password, **m.keys_of("commands"))  # the restored file has the original port
     m.start()
     wait_for(lambda: set(USERS) <= set(m.tool("user", "blocked").split()), "the masters have restored the logins")
     m.tool("user", "confirm", "--all")
@@ -225,7 +225,7 @@ def test_the_backends_stay_restricted(stored):
     m.at("ann").close()
     with contextlib.closing(m.raw(m.wait_master().imap)) as backend:
         backend.line()
-        assert backend.cmd(f"LOGIN ann {PASSWORD}")[1].startswith("NO")
+        assert backend.cmd(f"LOGIN ann {m.password}")[1].startswith("NO")
 
 
 def settings(path):

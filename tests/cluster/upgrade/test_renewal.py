@@ -25,7 +25,7 @@ def renewed(m):
 
 
 def test_old_mail_gets_the_new_answers():
-    m = Murder(backends={"backenda": ["backenda1", "backenda2"]}, notes_logins=True, limits={"log_level": "info", "lease_ms": 3000})
+    m = Murder(backends={"backenda": ["backenda1", "backenda2"]}, notes_logins=True, limits={"log_level": "info", "lease_ms": 3000}, site=False)
     members = m.members.values()
     for d in members:
         d.executable = released.executable()

@@ -23,15 +23,17 @@ class Site(Murder):
     """The pair backenda, the server backendb and one frontend, which all run the executable .old at first."""
 
     def __init__(self, old):
-        super().__init__([], {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, separated=True, restrict_backends=True)
-        released_layout.apply(self)
+        super().__init__([], {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, separated=True)
         self.old, self.names = old, []
         for daemon in self.mupdate, *self.members.values():
             daemon.executable = old
 
+    def rules_of(self, role):
+        return released_layout.RULES[role]
+
     def __enter__(self):
         self.start()
-        self.front = self.add_frontend(released_layout.FRONTEND, self.old, web=True)
+        self.front = self.add_frontend({}, self.old, web=True)
         wait_for_wall(self)
         self.wait_master()
         self.roost("domain", "create", "example.org", program=[self.old])

@@ -56,7 +56,7 @@ class Site:
         self.m = Murder(users=USERS, limits={
             "auth_mech": "pts", "ldap_uri": self.slapd.url, "ldap_base": "dc=example", "ldap_member_method": "filter",
             "ldap_member_base": "ou=groups,dc=example", "ldap_bind_dn": "uid=pager,dc=example", "ldap_password": PASSWORD,
-            "sieve_default": self.dir + "/script"}, sieve=True).start()
+            "sieve_default": self.dir + "/script"}, sieve=True, site=False).start()
         self.backend, self.usual = self.m.first, dict(self.m.first.values)
         with contextlib.closing(self.m.raw().login("admin")) as c:
             for command in ("CREATE user/bob", "CREATE granted", "SETACL granted anyone l", "SETACL granted group:staff r",

@@ -8,7 +8,7 @@ import time
 import pytest
 
 from login import WHERE, Client, b64, plain
-from roost import PASSWORD, Murder, http, processor_time, scram_line, wait_for
+from roost import PASSWORD, Murder, metrics_of, processor_time, scram_line, wait_for
 from slow_commands import ticks
 
 LIMITS = {"login_delay_ms": "100", "login_delay_max_ms": "400", "login_max_failures": "3", "login_trusted_networks": "127.0.0.1",
@@ -302,7 +302,7 @@ def test_metrics(murder, role):
     c.login("fred", "wrong")
     c.close()
     d = murder.first if role == "backend" else murder.frontends[0]
-    text = http(f"127.0.0.1:{d.admin}", "/metrics")[1]
+    text = metrics_of(d)
     value = {m[0]: int(m[1]) for m in re.findall(r"^(roost_login_\S+) (\d+)$", text, re.M)}
     assert value['roost_login_refused_total{reason="credentials"}'] > 0 and value["roost_login_slowed_addresses"] > 0
     assert value["roost_login_accepted_total"] > 0 and value["roost_login_turned_away_total"] >= 0

@@ -9,7 +9,7 @@ import pytest
 
 import scratch
 from login import Client, plain
-from roost import PASSWORD, Murder, http, scram_line, wait_for
+from roost import PASSWORD, Murder, metrics_of, scram_line, wait_for
 from saslauthd import Fake
 
 WHERE = ["backend-imap", "backend-pop3", "frontend-imap", "frontend-pop3"]
@@ -182,7 +182,7 @@ def test_many_ask_a_silent_one(place):
         assert c.result(c.line()) == "busy"
         c.close()
     assert len(place.fake.asked) < 30, "logins that have waited too long in the queue are refused without asking"
-    text = http(f"127.0.0.1:{place.m.frontends[0].admin}", "/metrics")[1]
+    text = metrics_of(place.m.frontends[0])
     assert int(re.search(r"^roost_login_unavailable_total (\d+)", text, re.M)[1]) >= 30
 
 

@@ -342,8 +342,8 @@ def test_without_plus_in_the_list_it_is_not_offered_and_y_is_true(place):
     front = place.m.add_frontend({**place.values, "sasl_mech_list": "scram-sha-256 LOGIN"})
     c = place.client("frontend-imap", "fred", port=front.imap)
     assert c.mechanisms() == ["SCRAM-SHA-256", "LOGIN"]
-    assert c.raw.cmd("LOGIN fred secret")[1].startswith("NO [CANNOT]"), "PLAIN is not in it"
-    assert c.auth("PLAIN", b"\0fred\0secret")[0] == "bad"
+    assert c.raw.cmd("LOGIN fred secret1234")[1].startswith("NO [CANNOT]"), "PLAIN is not in it"
+    assert c.auth("PLAIN", b"\0fred\0secret1234")[0] == "bad"
     assert c.scram("fred", header="y,,")[0] == "ok"
     c.close()
     place.m.frontends.remove(front)

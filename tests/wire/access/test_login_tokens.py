@@ -13,7 +13,7 @@ import pytest
 import scratch
 from issuer import AUDIENCE, ISSUER, Authority, Key, Server, claims, hmac_with, jwks, token
 from login import Client, port_of
-from roost import Murder, SeparatedFrontend, http, metric, reload, wait_for
+from roost import Murder, SeparatedFrontend, metric, metrics_of, reload, wait_for
 
 pytestmark = pytest.mark.threads
 
@@ -461,7 +461,7 @@ def test_a_configuration_that_cannot_work_is_refused(place, values, what):
 
 def test_metrics(place):
     assert try_token(place, "frontend-imap", token(place.keys[0], claims(scope="openid")))[0] == "no"
-    text = http(f"127.0.0.1:{place.m.frontends[0].admin}", "/metrics")[1]
+    text = metrics_of(place.m.frontends[0])
     value = {m[0]: int(m[1]) for m in re.findall(r"^(roost_login_\S+) (\d+)$", text, re.M)}
     assert value["roost_login_token_keys"] == 3
     assert value['roost_login_refused_total{reason="scope"}'] > 0 and "roost_login_checks_waiting" in value

@@ -15,7 +15,7 @@ def wait_for_state(mupdate, in_force, *names, configured=True):
 
 
 def test_it_waits_for_every_daemon_and_only_the_mupdate_server_ends_it():
-    m = Murder(backends={"backenda": ["a1"], "backendb": ["b1"]}, restrict_backends=True)
+    m = Murder(backends={"backenda": ["a1"], "backendb": ["b1"]})
     m.add_directory_status()
     m.first.values["restrict_backends"] = "no"
     with m:

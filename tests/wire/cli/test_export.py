@@ -25,7 +25,7 @@ def literal(text):
 
 
 def start_cluster():
-    m = Murder().start()
+    m = Murder(site=False).start()
     write_admin_config(m.dir + "/cli.conf", m.mupdate_port)
     admin = m.raw().login("admin")
     say(admin, "CREATE user/fred", "CREATE news", "CREATE news/old", "CREATE newsroom", "SETACL news fred lr",

@@ -21,7 +21,7 @@ FILING = '# rule:[Work.Bills]\r\nrequire "fileinto";\r\nif header :is "subject" 
 
 @pytest.fixture(scope="module")
 def cluster():
-    m = Murder(sieve=True).start()
+    m = Murder(sieve=True, site=False).start()
     write_cli_conf(m)
     yield m
     m.stop()
@@ -285,7 +285,7 @@ def test_a_source_that_breaks_off_removes_nothing(site, old):
 
 
 def test_scripts_come_from_a_second_roost_over_tls(site):
-    m = Murder(users=[site.user], sieve=True)
+    m = Murder(users=[site.user], sieve=True, site=False)
     ca = Authority()
     cert, key, _ = ca.issue(m.dir, "server", ["server"], addresses=["127.0.0.1"], client=False)
     m.first.values.update(tls_server_cert=cert, tls_server_key=key)

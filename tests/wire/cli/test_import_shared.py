@@ -15,7 +15,7 @@ DOMAINS = {"virtdomains": "userid", "defaultdomain": "example.org"}
 
 @pytest.fixture(scope="module")
 def cluster():
-    m = Murder(backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits=DOMAINS).start()
+    m = Murder(backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits=DOMAINS, site=False).start()
     write_cli_conf(m)
     yield m
     m.stop()

@@ -12,7 +12,7 @@ from roost import Murder
 
 @pytest.fixture(scope="module")
 def cluster():
-    m = Murder(limits={"maxmessagesize": "1M", "autocreate": "yes"}).start()
+    m = Murder(limits={"maxmessagesize": "1M", "autocreate": "yes"}, site=False).start()
     write_cli_conf(m)
     yield m
     m.stop()

@@ -133,7 +133,7 @@ def own():
     made = []
 
     def make(**limits):
-        m = Murder(users=["fred"], limits={"journal_segment_size": "256K", **limits})
+        m = Murder(users=["fred"], limits={"journal_segment_size": "256K", **limits}, site=False)
         made.append(m)
         m.start()
         m.create_user("fred")
@@ -276,7 +276,7 @@ def test_a_full_disk(small_disk):
     small = small_disk("12m")
     m = None
     try:
-        m = Murder(users=["fred"], limits={"journal_segment_size": "1M", "partition-default": f"{small}/mail"}).start()
+        m = Murder(users=["fred"], limits={"journal_segment_size": "1M", "partition-default": f"{small}/mail"}, site=False).start()
         m.create_user("fred")
         l = lmtp(m)  # noqa: E741
         accepted, refused = 0, []
@@ -320,7 +320,7 @@ def test_tls(tmp_path):
                     "subjectAltName=DNS:localhost,IP:127.0.0.1", "-keyout", str(key), "-out", str(cert)], check=True, capture_output=True)
     imaps = free_port()
     m = Murder(users=["fred"], limits={"tls_server_cert": cert, "tls_server_key": key, "tls_client_ca_file": cert,
-                                       "imaps_listen": f"127.0.0.1:{imaps}"}).start()
+                                       "imaps_listen": f"127.0.0.1:{imaps}"}, site=False).start()
     try:
         m.create_user("fred")
         context = ssl.create_default_context(cafile=str(cert))

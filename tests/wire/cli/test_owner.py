@@ -14,7 +14,7 @@ pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 @pytest.fixture(scope="module")
 def member():
     """A stopped member whose files belong to another account than ours."""
-    m = Murder(users=["fred"]).start()
+    m = Murder(users=["fred"], site=False).start()
     m.create_user("fred")
     c = m.imap("fred", mailbox="INBOX")
     for i in range(3):

@@ -20,7 +20,7 @@ def start(tmp_path_factory):
     Authority("another").write(directory / "other-ca")
     (directory / "password").write_text(PASSWORD)
     (directory / "wrong").write_text("not-the-password\n")
-    m = Murder(sieve=True, limits={"tls_server_cert": cert, "tls_server_key": key}).start()
+    m = Murder(sieve=True, limits={"tls_server_cert": cert, "tls_server_key": key}, site=False).start()
     m.create_user("fred")
     install(m.first.sieve, "fred", "keep;\n" * 200)
 

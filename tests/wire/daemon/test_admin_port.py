@@ -14,7 +14,7 @@ MAX_HEAD = 32768
 
 @pytest.fixture(scope="module")
 def member():
-    m = Murder()
+    m = Murder(site=False)
     try:
         yield m.start().first
     finally:

@@ -11,7 +11,7 @@ from roost import Murder, wait_for
 
 
 def start_cluster():
-    return Murder()
+    return Murder(site=False)
 
 
 def listen(path):

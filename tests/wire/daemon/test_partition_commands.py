@@ -8,7 +8,7 @@ from imap_commands import without_progress
 from local import Lmtp
 from operation import Proxy, literal, session_id
 from partitions import BATCH, SMALL_BATCHES, fill, hear, locations, mail, numbers, said, status
-from roost import FORMAT_LEVEL, ROOST, Daemon, Murder, http, reload, wait_for
+from roost import FORMAT_LEVEL, ROOST, Daemon, Murder, metrics_of, reload, wait_for
 
 USERS = [f"u{i}" for i in range(60)]
 PARTITIONS = "default", "two", "three"
@@ -128,7 +128,7 @@ def test_idle_and_notify_hear_of_each_partition(m, site):
 
 def test_search_asks_the_index_of_the_mailbox(m, direct):
     def asked():
-        return sum(map(int, re.findall(r"^roost_search_answered_total\S* (\d+)$", http(f"127.0.0.1:{m.first.admin}", "/metrics")[1], re.M)))
+        return sum(map(int, re.findall(r"^roost_search_answered_total\S* (\d+)$", metrics_of(m.first), re.M)))
 
     def finds_by_index(expected):
         before = asked()

@@ -8,7 +8,7 @@ import pytest
 
 from issuer import Authority
 from login import Client
-from roost import ROOST, Daemon, Murder, free_port, http, reload, wait_for
+from roost import PASSWORD, ROOST, Daemon, Murder, free_port, http, reload, wait_for
 
 pytestmark = pytest.mark.threads
 
@@ -32,7 +32,7 @@ def start_cluster():
     port = free_port()
     follower = Daemon(m.dir, "mupdate", "follower", {
         **m.mupdate.values, "configdirectory": m.dir + "/follower", "mupdate_listen": f"127.0.0.1:{port}", "mupdate_server": "127.0.0.1",
-        "mupdate_port": m.mupdate_port, "mupdate_authname": "frontend", "mupdate_password": "secret"})
+        "mupdate_port": m.mupdate_port, "mupdate_authname": "frontend", "mupdate_password": PASSWORD})
     os.mkdir(m.dir + "/follower")
     m.ports = {"mupdate": m.mupdate_port, "follower": port, "backend": m.first.imap, "frontend": m.frontends[0].imap}
     m.daemons = {"mupdate": m.mupdate, "follower": follower, "backend": m.first, "frontend": m.frontends[0]}
@@ -60,7 +60,7 @@ def role(request, murder):
 def is_admin(murder, role, user):
     """Whether USER may do there what only administrators may: act as bob, or at a mupdate server log in at all."""
     c = Client(murder, PORT[role], port=murder.ports[role])
-    result = c.auth("PLAIN", f"{'' if PORT[role] == 'mupdate' else 'bob'}\0{user}\0secret".encode())[0]
+    result = c.auth("PLAIN", f"{'' if PORT[role] == 'mupdate' else 'bob'}\0{user}\0secret1234".encode())[0]
     c.close()
     return result == "ok"
 

@@ -5,7 +5,7 @@ import pytest
 
 from imap_commands import fetch, ok
 from lmtp_commands import MESSAGE, deliver, say, stuffed
-from roost import Murder, Raw, http, wait_for
+from roost import Murder, Raw, metrics_of, wait_for
 
 pytestmark = pytest.mark.smoke
 
@@ -166,7 +166,7 @@ def test_what_is_a_duplicate(backend, l):  # noqa: E741
     c.send(b"a APPEND Duptest2 {%d+}\r\n%s\r\n" % (len(message), message))
     assert c.until("a")[1].startswith("OK")
     assert count(backend, "cleo", "Duptest2") == 4
-    assert re.search(r"roost_lmtp_duplicates_total [1-9]", http(f"127.0.0.1:{backend.first.admin}", "/metrics")[1])
+    assert re.search(r"roost_lmtp_duplicates_total [1-9]", metrics_of(backend.first))
     for name in ("Duptest", "Duptest2"):
         ok(c.cmd(f"DELETE {name}"))
     c.close()
@@ -174,7 +174,7 @@ def test_what_is_a_duplicate(backend, l):  # noqa: E741
 
 
 def test_duplicates_are_delivered_where_it_is_off():
-    m = Murder(users=["fred"]).start()
+    m = Murder(users=["fred"], site=False).start()
     m.create_user("fred")
     l = Raw(m.first.lmtp)  # noqa: E741
     l.reply()

@@ -32,7 +32,7 @@ esac
 def start(tmp_path_factory):
     smtp, script = mta.StrictSmtp(), tmp_path_factory.mktemp("site") / "script"
     script.write_text(SCRIPT)
-    m = Murder(limits={"sieve_default": script, "smtp_backend": "host", "smtp_host": smtp.address}).start()
+    m = Murder(limits={"sieve_default": script, "smtp_backend": "host", "smtp_host": smtp.address}, site=False).start()
     m.smtp = smtp
     m.create_user("fred")
     yield m

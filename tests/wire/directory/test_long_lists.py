@@ -20,7 +20,7 @@ def activate(m, names, location):
 
 
 def test_a_list_by_prefix_has_only_those_names():
-    m = Murder()
+    m = Murder(site=False)
     m.mupdate.start()
     wait_for(lambda: Mupdate(m).close() or True, "it listens")
     wanted = ["user.b"] + [f"user.b.{i:04}" for i in range(1100)] + ["user.bc"]
@@ -42,7 +42,7 @@ def test_a_domain_is_not_below_a_folder_of_the_same_name(own_directory):  # noqa
 
 
 def test_a_master_compares_in_steps_and_repairs_all():
-    m = Murder().start()
+    m = Murder(site=False).start()
     wait_for(lambda: "driver.mailboxes.compared" in m.first.text(), "it has compared")
     ours = [f"m{i:03}" for i in range(0, 600, 2)]
     c = Raw(m.first.imap).login("admin")
@@ -62,7 +62,7 @@ def test_a_master_compares_in_steps_and_repairs_all():
 
 @pytest.mark.parametrize("location, is_indexed", [("backenda", False), ("BackendA!", True)])
 def test_a_list_takes_turns_only_if_it_has_to_pass_over_other_records(location, is_indexed):
-    m = Murder()
+    m = Murder(site=False)
     wait_for(m.mupdate.start().has_started, "it listens")
     activate(m, [f"m{i}" for i in range(7000)], "elsewhere!default")
     activate(m, ["z"], "backenda!default")
@@ -82,7 +82,7 @@ def test_a_list_takes_turns_only_if_it_has_to_pass_over_other_records(location, 
 
 
 def test_ranges_of_names_grants_and_groups():
-    m = Murder()
+    m = Murder(site=False)
     m.mupdate.start()
     c = wait_for(lambda: Mupdate(m, "admin"), "it listens")
 

@@ -11,7 +11,7 @@ pytestmark = pytest.mark.smoke
 
 @pytest.fixture(scope="module")
 def server():
-    m = Murder(users=["fred"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]})
+    m = Murder(users=["fred"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, site=False)
     m.mupdate.start()
     wait_for(lambda: Raw(m.mupdate_port).close() or True, "it listens")
     yield m

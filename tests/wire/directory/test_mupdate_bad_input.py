@@ -272,7 +272,7 @@ def test_wrong_words_within_authenticate(server, answer):
 
 
 def test_a_login_in_every_form(server):
-    words = "AGFkbWluAHNlY3JldA=="
+    words = "AGFkbWluAHNlY3JldDEyMzQ="
     for answer in (words, f'"{words}"', f"{{{len(words)}+}}\r\n{words}"):
         c = Mupdate(server)
         c.send('t AUTHENTICATE "PLAIN"\r\n')

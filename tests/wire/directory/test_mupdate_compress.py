@@ -399,7 +399,7 @@ def test_thousands(server):
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     before, socks = server.rss(), []
-    words = b'a AUTHENTICATE "PLAIN" "AGFkbWluAHNlY3JldA=="\r\nz COMPRESS "DEFLATE"\r\n'
+    words = b'a AUTHENTICATE "PLAIN" "AGFkbWluAHNlY3JldDEyMzQ="\r\nz COMPRESS "DEFLATE"\r\n'
     texts = {}
     with selectors.DefaultSelector() as sel:
         for _ in range(CONNECTIONS):

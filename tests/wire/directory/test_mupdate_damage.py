@@ -166,7 +166,7 @@ def test_another_file_in_its_place(victim, made):
 
 def test_another_store_in_its_place(victim):
     """A member's index is LMDB, too, and has a table of the same name."""
-    m = Murder(users=["fred"]).start()
+    m = Murder(users=["fred"], site=False).start()
     m.stop()
     shutil.copy(glob.glob(m.dir + "/*/mail/index/data.mdb")[0], victim.data)
     before = victim.content()

@@ -6,7 +6,7 @@ from roost import Murder, wait_for
 
 
 def test_only_a_master_deactivates_records_of_cyrus():
-    m = Murder(users=[], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]})
+    m = Murder(users=[], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, site=False)
     m.mupdate.start()
     with contextlib.closing(wait_for(lambda: Mupdate(m, "admin"), "it listens")) as admin:
         master, other = join(m, "backenda", "backenda1")[0], join(m, "backendb", "backendb1", "backendb")[0]

@@ -9,7 +9,7 @@ from roost import Murder, Raw, wait_for
 
 @pytest.fixture
 def server():
-    m = Murder(users=["fred"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]})
+    m = Murder(users=["fred"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, site=False)
     m.mupdate.start()
     wait_for(lambda: Raw(m.mupdate_port).close() or True, "it listens")
     yield m

@@ -24,7 +24,7 @@ def start(tmp_path_factory):
     smtp, senders = mta.Smtp(), tmp_path_factory.mktemp("senders")
     m = Murder(users=[*USERS, "chief"], sieve=True, limits={
         **LIMITS, "smtp_backend": "host", "smtp_host": smtp.address, "sieve_list-senders": f":senders {senders}/%u",
-        "log_addresses": "no", "outbox_warn_s": 1}).start()
+        "log_addresses": "no", "outbox_warn_s": 1}, site=False).start()
     m.smtp, m.senders, m.unused, m.root = smtp, senders, iter(USERS), m.raw().login("admin")
     m.create_user("chief")
     yield m
@@ -182,7 +182,7 @@ def test_a_script_waits_for_its_users_groups(tmp_path):
     m = Murder(users=["bob", "cleo"], limits={
         "auth_mech": "pts", "ldap_uri": f"ldap://127.0.0.1:{ldap.port}/", "ldap_base": "dc=example", "ldap_member_base": "dc=example",
         "ldap_member_method": "filter", "ldap_bind_dn": "cn=root,dc=example", "ldap_password": PASSWORD,
-        "sieve_default": tmp_path / "script"}).start()
+        "sieve_default": tmp_path / "script"}, site=False).start()
     try:
         c = m.raw().login("admin")
         for command in "CREATE user/bob", "CREATE user/cleo", "CREATE team", "SETACL team group:staff lp":

@@ -124,7 +124,7 @@ def test_commands_that_are_not_legal_or_not_right(port, mail):
     for text in ("STAT", "LIST", "RETR 1", "DELE 1", "UIDL"):
         assert "log in" in p.err(text)
     p.err("APOP fred c4c9334bac560ecc979e58001b3e22fb")
-    p.err("PASS secret")
+    p.err("PASS secret1234")
     p.err("USER")
     p.close()
     p = Pop3(port, "fred")

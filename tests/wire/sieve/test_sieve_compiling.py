@@ -15,7 +15,7 @@ SLOW = 'require "regex"; if header :regex "subject" ["' + '", "'.join(PATTERNS) 
 
 @pytest.fixture(name="m", scope="module")
 def start():
-    m = Murder(users=["ann"], sieve=True).start()
+    m = Murder(users=["ann"], sieve=True, site=False).start()
     m.create_user("ann")
     yield m
     m.stop()

@@ -6,7 +6,7 @@ import pytest
 
 from local import Lmtp
 from managesieve import install
-from roost import Murder, http, wait_for
+from roost import Murder, metrics_of, wait_for
 
 REQUIRE = 'require ["fileinto", "copy", "mailbox", "imap4flags", "reject", "duplicate"];'
 SITE = {"before": 'addflag "before"; if exists "X-Copy" { fileinto :copy :create "Copies"; }', "default": 'addflag "default";', "after": 'addflag "after";'}
@@ -19,7 +19,7 @@ def start(tmp_path_factory):
     folder = tmp_path_factory.mktemp("site")
     for name, script in SITE.items():
         (folder / name).write_text(REQUIRE + script)
-    m = Murder(users=USERS, sieve=True, limits={"sieve_cache": CACHE, "duplicatesuppression": "yes", **{f"sieve_{n}": folder / n for n in SITE}}).start()
+    m = Murder(users=USERS, sieve=True, limits={"sieve_cache": CACHE, "duplicatesuppression": "yes", **{f"sieve_{n}": folder / n for n in SITE}}, site=False).start()
     for user in USERS:
         m.create_user(user)
     yield m
@@ -49,7 +49,7 @@ def test_the_operators_scripts_surround_the_users(m):
 
 def test_a_script_that_was_evicted_is_compiled_again(m):
     def metric(name):
-        return int(re.search(rf"^roost_sieve_{name} (\d+)", http(f"127.0.0.1:{m.first.admin}", "/metrics")[1], re.M)[1])
+        return int(re.search(rf"^roost_sieve_{name} (\d+)", metrics_of(m.first), re.M)[1])
 
     before, order = metric("compilations_total"), [0, 0, 1, 2, 0]
     for i in order:
@@ -87,7 +87,7 @@ def test_discards_survive_a_rebuild(m):
 
 def test_files_with_a_missing_include_are_counted_and_listed(m):
     def expect(*lines):
-        wait_for(lambda: re.search(rf"(?m)^roost_sieve_failing_scripts\S* {len(lines)}$", http(f"127.0.0.1:{m.first.admin}", "/metrics")[1]), lines)
+        wait_for(lambda: re.search(rf"(?m)^roost_sieve_failing_scripts\S* {len(lines)}$", metrics_of(m.first)), lines)
         assert re.findall(r'XFAILINGENTRY "server backenda: (.*)"', "\n".join(admin.cmd('XSCRIPTS ""')[0]).replace("\\", "")) == list(lines)
 
     def reload(**scripts):

@@ -159,7 +159,7 @@ def test_long_name_loses_its_end(session, admin):
 
 @pytest.mark.parametrize("mode,delay", [("delayed", 2), ("delayed", 0), ("immediate", 3600)])
 def test_it_goes_for_good_when_its_time_is_over(mode, delay):
-    m = Murder(users=["fred"], limits={"delete_mode": mode, "expunge_delay": delay}).start()
+    m = Murder(users=["fred"], limits={"delete_mode": mode, "expunge_delay": delay}, site=False).start()
     try:
         m.create_user("fred")
         wait_for(lambda: json.loads(http(f"127.0.0.1:{m.first.admin}", "/status.json")[1])["format_level"] >= FORMAT_LEVEL, "the level is raised")

@@ -6,7 +6,7 @@ import pytest
 
 from imap_commands import no, ok
 from lmtp_commands import deliver, say
-from roost import Murder, Raw, http
+from roost import Murder, Raw, metrics_of
 
 USERS = ["fred", "bob", "ann", "cleo", "dan", "eve"]
 
@@ -388,6 +388,6 @@ def test_keys(strict):
     assert [x for x in ok(fred.cmd("SELECT INBOX")) if x.startswith("* NO")] == [], "there is enough left to say nothing"
     ok(admin.cmd("SETQUOTA user/fred (STORAGE 4 MESSAGE 2)"))
     assert [x for x in ok(fred.cmd("SELECT INBOX")) if x.startswith("* NO")] == ["* NO [ALERT] Mailbox is at 50% of quota"]
-    assert re.search(r"roost_over_quota_total [1-9]", http(f"127.0.0.1:{strict.first.admin}", "/metrics")[1])
+    assert re.search(r"roost_over_quota_total [1-9]", metrics_of(strict.first))
     fred.close()
     admin.close()

@@ -11,7 +11,7 @@ BLOCK = 65536
 
 @pytest.fixture
 def member():
-    m = Murder(users=["fred"], limits={"journal_segment_size": "64K"}).start()
+    m = Murder(users=["fred"], limits={"journal_segment_size": "64K"}, site=False).start()
     m.create_user("fred")
     for event in ("imap.command.failed", "driver.entry.damaged", "driver.entry.not_mended"):
         m.expect_event(event)

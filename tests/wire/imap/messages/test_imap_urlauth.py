@@ -110,7 +110,7 @@ def test_malformed_or_refused(c, command, wanted):
 
 
 def test_submission_servers():
-    m = Murder(users=["fred", "submit"], limits={"submitservers": "submit", "imap_url_hosts": "mail.example.org other.example.org"}).start()
+    m = Murder(users=["fred", "submit"], limits={"submitservers": "submit", "imap_url_hosts": "mail.example.org other.example.org"}, site=False).start()
     try:
         for u in ("fred", "submit"):
             m.create_user(u)

@@ -4,7 +4,7 @@ import quopri
 
 import pytest
 
-from roost import Murder, http, wait_for
+from roost import Murder, metrics_of, wait_for
 
 
 class Folder:
@@ -116,12 +116,12 @@ def test_text_is_what_a_person_reads(folder, kind, body, found, missing):
 
 
 def test_the_search_index_finds_the_same():
-    m = Murder(users=["cleo"]).start()
+    m = Murder(users=["cleo"], site=False).start()
     m.create_user("cleo")
     f = Folder(m.raw().login("cleo"))
     f.ask("CREATE real")
     f.add("From: <ann(a)@x.org>\n\nx", *(f"Content-Type: {kind}\n\n{body}" for kind, body, _, _ in TEXTS), *["\nfiller"] * 200).ask("SELECT real")
-    wait_for(lambda: f"roost_search_texts {len(TEXTS) + 201}\n" in http(f"127.0.0.1:{m.first.admin}", "/metrics")[1], "all is indexed", 120)
+    wait_for(lambda: f"roost_search_texts {len(TEXTS) + 201}\n" in metrics_of(m.first), "all is indexed", 120)
     assert f.finds("FROM", "ann@x.org") and [found for _, _, found, _ in TEXTS if not f.finds("TEXT", found)] == []
     m.stop()
 

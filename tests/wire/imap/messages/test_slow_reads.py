@@ -12,7 +12,7 @@ from imap_commands import fetch, literal, must
 from imap_urls import generate, rump
 from managesieve import ManageSieve
 from pop3 import Pop3
-from roost import PASSWORD, Murder, http, wait_for
+from roost import PASSWORD, Murder, metrics_of, wait_for
 from slow_reads import SlowReads
 
 pytestmark = pytest.mark.threads
@@ -78,7 +78,7 @@ def slowly(m, c, command, ms=200):
 
 
 def buffered_bytes(m):
-    return int(re.search(r"^roost_buffered_bytes (\d+)", http(f"127.0.0.1:{m.first.admin}", "/metrics")[1], re.M)[1])
+    return int(re.search(r"^roost_buffered_bytes (\d+)", metrics_of(m.first), re.M)[1])
 
 
 def lines_of(size):

@@ -76,7 +76,7 @@ def cached(daemon):
 @pytest.fixture(scope="module")
 def site():
     """The master is .first."""
-    s = Murder(backends={"backenda": ["one", "two"]}, loops=1)
+    s = Murder(backends={"backenda": ["one", "two"]}, loops=1, site=False)
     s.one, s.two = s.members.values()
     s.program = s.dir + "/converter"
     with open(s.program, "w") as f:
@@ -263,7 +263,7 @@ def test_the_other_member_finds_the_same(site, mail):
 
 
 def test_a_new_setting_rebuilds_the_index():
-    m = Murder(loops=1, limits={"search_converter_timeout_s": 600, "search_converter_wait_s": 600}).start()
+    m = Murder(loops=1, limits={"search_converter_timeout_s": 600, "search_converter_wait_s": 600}, site=False).start()
     try:
         m.create_user("fred")
         c = m.raw().login("fred")

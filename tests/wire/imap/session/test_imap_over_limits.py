@@ -8,7 +8,7 @@ import time
 import pytest
 
 from imap_commands import no, ok
-from roost import PASSWORD, Murder, Raw, http, wait_for
+from roost import PASSWORD, Murder, Raw, metrics_of, wait_for
 
 LINE, LITERAL, COMMAND, LIST, DEPTH, MESSAGE = 4096, 8192, 16384, 100, 10, 1 << 20
 
@@ -278,7 +278,7 @@ def test_one_octet_at_a_time_before_login(hasty, hasty_port):
 
 
 def inflight(daemon):
-    return int(re.search(r"^roost_(?:frontend_)?inflight_octets\S* (\d+)", http(f"127.0.0.1:{daemon.admin}", "/metrics")[1], re.M)[1])
+    return int(re.search(r"^roost_(?:frontend_)?inflight_octets\S* (\d+)", metrics_of(daemon), re.M)[1])
 
 
 def test_a_large_search_gives_its_room_back(hasty, hasty_port):

@@ -11,7 +11,7 @@ from roost import SEED, Murder
 
 
 def start_cluster():
-    m = Murder().start()
+    m = Murder(site=False).start()
     m.create_user("fred")
     return m
 

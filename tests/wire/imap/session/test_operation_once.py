@@ -10,7 +10,7 @@ pytestmark = pytest.mark.smoke
 
 
 def start_cluster():
-    m = Murder(users=["fred", "bob"]).start()
+    m = Murder(users=["fred", "bob"], site=False).start()
     m.create_user("fred")
     m.create_user("bob")
     wait_for(lambda: "XOPERATION" in Proxy(m.first.imap).capabilities, "the format level is in force")
@@ -129,7 +129,7 @@ def test_malformed(murder, arguments):
 
 
 def test_expunge_that_was_too_large_says_so_again():
-    m = Murder(users=["fred"], limits={"imap_message_limit": "1000"}).start()
+    m = Murder(users=["fred"], limits={"imap_message_limit": "1000"}, site=False).start()
     try:
         m.create_user("fred")
         c = Proxy(m.first.imap)

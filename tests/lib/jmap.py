@@ -184,10 +184,11 @@ class JmapCluster(Murder):
     """A frontend .front with HTTP before the servers backenda and backendb, or BACKENDS. Outgoing mail arrives in .mta.mails(). VALUES are
     keys for all backends and the frontend."""
 
-    def __init__(self, backends=None, **values):
+    def __init__(self, backends=None, rules=None, **values):
         self.mta = Smtp()
         self.values = {"smtp_backend": "host", "smtp_host": self.mta.address, "smtp_helo_name": "mail.example.org", "maxmessagesize": "4M", **values}
-        super().__init__([f"u{i}" for i in range(MAX_USERS)], backends or {"backenda": ["backenda1"], "backendb": ["backendb1"]}, self.values, sieve=True)
+        super().__init__([f"u{i}" for i in range(MAX_USERS)], backends or {"backenda": ["backenda1"], "backendb": ["backendb1"]}, self.values, sieve=True,
+                         rules=rules)
         self.companions.append(self.mta)
         self.numbers = itertools.count()
 

@@ -51,6 +51,7 @@ class Client:
             line = ""
             while not line.startswith("* OK"):
                 line = self.line()
+                assert line, self.said
         elif self.protocol == "sieve":
             while self.line().startswith('"'):
                 pass

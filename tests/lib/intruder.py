@@ -14,8 +14,8 @@ import types
 import registry
 from authenticator import App, Person
 from mupdate import Mupdate
-from roost import Raw, scram_line, server_salt
-from separated import Channel, plain
+from roost import Raw, plain_response, scram_line, server_salt
+from separated import Channel
 
 PASSWORD = "the-password-of-the-victim"
 PROGRAMS = "proxy", "frontend", "site_commands", "backendb"
@@ -34,7 +34,7 @@ def answer_to(port, user, account, secret, mechanism="PLAIN", mailbox="INBOX"):
     """The first refusal, or "OK" if MAILBOX opens."""
     with contextlib.closing(Raw(port)) as c:
         c.line()
-        done = c.cmd(f"AUTHENTICATE {mechanism} {plain(user, account, secret)}")[1]
+        done = c.cmd(f"AUTHENTICATE {mechanism} {plain_response(user, account, secret)}")[1]
         return (c.cmd(f"SELECT {mailbox}")[1] if done.startswith("OK") else done)[:2]
 
 

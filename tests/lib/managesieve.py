@@ -1,8 +1,7 @@
 """A client of ManageSieve (RFC 5804)."""
 import re
 
-from login import plain
-from roost import PASSWORD, Raw, wait_for
+from roost import PASSWORD, Raw, needs_proxy, plain_response, wait_for
 
 
 def literal(text):
@@ -10,13 +9,15 @@ def literal(text):
 
 
 class ManageSieve(Raw):
-    """Past the greeting; with USER logged in, for ACTS_FOR if that is given."""
+    """Past the greeting; with USER logged in, for ACTS_FOR if that is given. At the backend of a site, it logs in as a frontend does."""
 
     def __init__(self, port, user=None, password=PASSWORD, acts_for=""):
         super().__init__(port, timeout=60)
         self.capabilities, self.greeting = self.answer()
+        if user and not acts_for and needs_proxy(port, user):
+            user, acts_for = "frontend", user
         if user:
-            self.ok(f'AUTHENTICATE "PLAIN" "{plain(user, password, acts_for)}"')
+            self.ok(f'AUTHENTICATE "PLAIN" "{plain_response(acts_for, user, password)}"')
 
     def answer(self):
         """The lines before OK, NO or BYE, and that line. A literal's text takes its place."""

@@ -1,20 +1,21 @@
 """A POP3 client that speaks lines."""
-import base64
 import socket
 
-from roost import PASSWORD
+from roost import PASSWORD, needs_proxy, plain_response
 
 
 class Pop3:
     def __init__(self, port, user=None, password=PASSWORD, timeout=20, host="127.0.0.1", greeted=True):
-        """Logged in as USER, if one is named."""
+        """Logged in as USER, if one is named. At the backend of a site, it logs in as a frontend does."""
         self.s = socket.create_connection((host, port), timeout)
         self.s.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.f = self.s.makefile("rb")
         if greeted:
             self.greeting = self.line()
             assert self.greeting.startswith("+OK"), self.greeting
-        if user:
+        if user and needs_proxy(port, user):
+            self.welcome = self.ok(f"AUTH PLAIN {plain_response(user, 'frontend', password)}")
+        elif user:
             self.ok(f"USER {user}")
             self.welcome = self.ok(f"PASS {password}")
 
@@ -66,7 +67,7 @@ class Pop3:
         return {int(n): v for n, v in (row.split(" ") for row in self.many(text).decode().splitlines())}
 
     def plain(self, user, password=PASSWORD, authzid=""):
-        return base64.b64encode(f"{authzid}\0{user}\0{password}".encode()).decode()
+        return plain_response(authzid, user, password)
 
     def close(self):
         self.f.close()

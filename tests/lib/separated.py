@@ -1,5 +1,4 @@
 """A cluster whose frontend has a login process, and clients that take the frontend's place in it."""
-import base64
 import collections
 import contextlib
 import itertools
@@ -12,7 +11,7 @@ import struct
 import time
 
 from jmap import USING
-from roost import RESTRICTED, RESTRICTED_PASSWORD, Murder, Raw, status, wait_for, wait_for_level
+from roost import RESTRICTED, RESTRICTED_PASSWORD, Murder, Raw, plain_response, status, wait_for, wait_for_level
 
 # See login_wire.h and login.h.
 Message = collections.namedtuple("Message", "kind id code flags count connection given given_name service peer name user account ticket detail data "
@@ -71,10 +70,6 @@ class Channel(contextlib.closing):
         return self.ask(PASSWORD, service=service, name=name, data=password, peer="127.0.0.1:1", flags=IS_LOOPBACK)
 
 
-def plain(user, account, secret):
-    return base64.b64encode(f"{user}\0{account}\0{secret}".encode()).decode()
-
-
 def memory_of(pid):
     with open(f"/proc/{pid}/mem", "rb", 0) as memory:
         for start, end in re.findall(r"(?m)^(\w+)-(\w+) rw", pathlib.Path(f"/proc/{pid}/maps").read_text()):
@@ -125,7 +120,7 @@ class Site(Murder):
         """Whether the master lets a frontend with SECRET act as USER."""
         with contextlib.closing(Raw(self.master().imap)) as c:
             c.line()
-            return c.cmd(f"AUTHENTICATE {mechanism} {plain(user, account, secret)}")[1].startswith("OK") and c.cmd('LIST "" *')[1].startswith("OK")
+            return c.cmd(f"AUTHENTICATE {mechanism} {plain_response(user, account, secret)}")[1].startswith("OK") and c.cmd('LIST "" *')[1].startswith("OK")
 
     def own_link(self):
         return contextlib.closing(Raw(self.master().imap).login(RESTRICTED, RESTRICTED_PASSWORD))

@@ -18,8 +18,7 @@ from hosts import edit, new_site, roost
 from local import Lmtp
 from mta import Smtp
 from project import TOP, config_table, line_of, read
-from roost import free_port, wait_for
-from separated import plain
+from roost import free_port, plain_response, wait_for
 
 Block = collections.namedtuple("Block", "place introduction files settings")
 
@@ -164,7 +163,7 @@ def check_service(host, directory, relay, user):
     host.roost("user", "create", user, input=USER_PASSWORD)
     host.roost("user", "forward", user, f"{user}@elsewhere.test")
     with contextlib.closing(Lmtp(f"127.0.0.1:{frontend_port(host, 'lmtp')}")) as lmtp:
-        lmtp.say("AUTH PLAIN " + plain("", "mta", passwords["mta"]))
+        lmtp.say("AUTH PLAIN " + plain_response("", "mta", passwords["mta"]))
         lmtp.expect(2)
         [(code, text)] = lmtp.deliver("ann@elsewhere.test", [f"{user}@example.org"], b"Subject: hello\r\n\r\nHello\r\n")
         assert code == 250, text

@@ -19,8 +19,8 @@ from api import PREFIX, Api, basic
 from authenticator import App, Person
 from jmap import Client, message
 from mupdate import Mupdate
-from roost import PASSWORD, RESTRICTED, RESTRICTED_PASSWORD, ROOST, TICKET_KEY, Raw, reload, scram_line, status, wait_for
-from separated import Channel, Site, memory_of, plain
+from roost import PASSWORD, RESTRICTED, RESTRICTED_PASSWORD, ROOST, TICKET_KEY, Raw, plain_response, reload, scram_line, status, wait_for
+from separated import Channel, Site, memory_of
 
 MASTER_PASSWORD = "opens-every-mailbox-" + os.urandom(8).hex()
 
@@ -110,7 +110,7 @@ def test_its_account_can_do_nothing_at_a_backend_but_deliver(site):
     for user in "", "fred", "admin":
         with contextlib.closing(Raw(site.master().pop3)) as c:
             c.line()
-            c.send(f"AUTH PLAIN {plain(user, RESTRICTED, RESTRICTED_PASSWORD)}\r\n")
+            c.send(f"AUTH PLAIN {plain_response(user, RESTRICTED, RESTRICTED_PASSWORD)}\r\n")
             assert c.line().startswith("-ERR")
     with contextlib.closing(Raw(site.master().admin)) as c:
         secret = base64.b64encode(f"{RESTRICTED}:{RESTRICTED_PASSWORD}".encode()).decode()
@@ -186,7 +186,7 @@ def test_a_session_retracts_no_mail_of_others(site):
     (victim, of_victim), (visitor, password) = site.new_user(), site.new_user()
     with contextlib.closing(Raw(site.front.imap).login(victim, of_victim)) as owner, contextlib.closing(Raw(site.master().imap)) as c:
         validity = re.search(r"APPENDUID (\d+)", owner.cmd("APPEND INBOX {8+}\r\nA: b\r\n\r\n")[1])[1]
-        assert c.cmd(f"AUTHENTICATE X-ROOST-TICKET {plain(visitor, RESTRICTED, site.log_in(visitor, password).ticket)}")[1].startswith("OK")
+        assert c.cmd(f"AUTHENTICATE X-ROOST-TICKET {plain_response(visitor, RESTRICTED, site.log_in(visitor, password).ticket)}")[1].startswith("OK")
         for rights, left in ("", 1), ("lrs", 1), ("li", 0):  # the last undoes a failed COPY
             assert owner.cmd(f'SETACL INBOX {visitor} "{rights}"')[1].startswith("OK")
             c.cmd(f'XRETRACT "Other Users/{victim}" 1:99 "{validity}" ""')

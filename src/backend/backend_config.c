@@ -1,13 +1,13 @@
 /* backend_config.c - what a backend wants of its configuration, and the limits that it has from there. */
 #include <stdlib.h>
 
+#include "acl_inherit.h"
 #include "alloc.h"
 #include "autocreate.h"
 #include "backend_private.h"
 #include "converter.h"
 #include "cyrus_spool.h"
 #include "lists.h"
-#include "mail_mailbox.h"
 #include "outbox.h"
 #include "placement.h"
 #include "quota_warnings.h"
@@ -40,7 +40,7 @@ config_check_fn *const backend_checks[] = {
 	check_imap_listen,
 	autocreate_check,
 	quota_warnings_check_config,
-	mail_check_default_acl,
+	acl_check_config,
 	member_check_config,
 	converter_check,
 	NULL,

@@ -18,8 +18,8 @@
 #define NAMING_KNOWS_PASSLIB_HASHES "passlib_hashes"
 /* A flag in such a record: a member or a login process has published it, and has `restrict_backends`. */
 #define NAMING_RESTRICTS_BACKENDS "wall"
-/* A flag in such a record: the daemon has `domain_admins_keep_names`. */
-#define NAMING_ADMINS_KEEP_NAMES "admins_keep_names"
+/* A flag in such a record: the result of acl_keeps_admins_mail_private(). */
+#define NAMING_ADMINS_MAIL_PRIVATE "admin_mail_private"
 /* In such a record: the id of an account that these rules would orphan, and the flag of `roost config confirm`. */
 #define NAMING_ORPHAN "orphan"
 #define NAMING_CONFIRMED "confirmed"

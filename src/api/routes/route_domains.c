@@ -247,7 +247,7 @@ const struct api_route domains_routes[] = {
 	  .command = "domain resume", .handle = post_domain_state },
 	{ "PUT", "/domains/{domain}/admins/{user}", "addDomainAdmin", "Appoint an administrator of a domain",
 	  .description = "A token needs write access in every scope that the administrator gets. "
-	                 "The response has `Roost-Warning` unless all daemons have `domain_admins_keep_names`.",
+	                 "The response has `Roost-Warning` if their client could then save mail in shared folders.",
 	  .scope = "domains",
 	  .inputs = API_INPUTS(INPUT_DOMAIN, INPUT_CONFIRMED_USER),
 	  .result = DOMAIN_TYPE,

@@ -33,11 +33,11 @@ const char *domain_appointment_warning(const struct config *config)
 {
 	struct fault ignored;
 
-	if (daemon_features_check(config, NAMING_ADMINS_KEEP_NAMES, "", &ignored))
+	if (daemon_features_check(config, NAMING_ADMINS_MAIL_PRIVATE, "", &ignored))
 		return NULL;
 	return "an administrator's client may save private mail in shared folders, because names such as Sent now "
-	       "mean those. Set `domain_admins_keep_names: yes` on all frontends and backends and `defaultacl: none` on "
-	       "all backends, or appoint a separate account without mail";
+	       "mean those. Upgrade all hosts and set `domain_admins_keep_names: yes` and `defaultacl: none` (see "
+	       "domains.md), or appoint a separate account without mail";
 }
 
 bool domain_check_exists(struct registry_txn *t, struct bytes domain, struct fault *why)

@@ -11,8 +11,8 @@ bool domain_operand(const char *word, struct arena *a, struct bytes *domain_r, s
 /* False: the account ID, which DOMAIN's record lists, was deleted or has left the domain. ID may be NULL. */
 bool domain_listed_admin(struct registry_txn *t, const struct config *config, struct bytes domain, const char *id,
                          struct account *account_r);
-/* The warning for an appointment, or NULL if all frontends and backends have `domain_admins_keep_names`. It asks the
- * directory. */
+/* The warning for an appointment, or NULL if all frontends and backends keep such a user's mail private. It asks
+ * the directory. */
 const char *domain_appointment_warning(const struct config *config);
 /* False with WHY: there is no such domain. An update depends on the record. */
 bool domain_check_exists(struct registry_txn *t, struct bytes domain, struct fault *why);

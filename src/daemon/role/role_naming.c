@@ -2,6 +2,7 @@
  * the removal of a daemon changes no record. */
 #include "role_naming.h"
 
+#include "acl_inherit.h"
 #include "backend_wall.h"
 #include "json.h"
 #include "log.h"
@@ -76,13 +77,18 @@ static bool should_switch_strictness(struct registry_txn *t)
 	return site != NULL && is_strict != json_get_flag(site, NAMING_STRICT);
 }
 
+static bool keeps_admins_mail_private(const struct role *r)
+{
+	return acl_keeps_admins_mail_private(r->config, r->class->kind == ROSTER_MEMBER);
+}
+
 static bool has_published_reloadable_keys(struct registry_txn *t)
 {
 	const struct config *config = naming.role->config;
 	const json_t *own = registry_peek(t, NAMING_RECORDS, buffer_bytes(&naming.name));
 
 	return json_get_flag(own, NAMING_STRICT) == strict_accounts(config) &&
-	       json_get_flag(own, NAMING_ADMINS_KEEP_NAMES) == config_switch(config, "domain_admins_keep_names");
+	       json_get_flag(own, NAMING_ADMINS_MAIL_PRIVATE) == keeps_admins_mail_private(naming.role);
 }
 
 static bool publish_rules(void *arg, struct registry_txn *t, struct fault *why)
@@ -102,7 +108,7 @@ static bool publish_rules(void *arg, struct registry_txn *t, struct fault *why)
 	                  (naming.role->class->kind == ROSTER_MEMBER || is_login_process(config)) &&
 	                          config_switch(config, "restrict_backends"));
 	registry_set_flag(own, NAMING_STRICT, strict_accounts(config));
-	registry_set_flag(own, NAMING_ADMINS_KEEP_NAMES, config_switch(config, "domain_admins_keep_names"));
+	registry_set_flag(own, NAMING_ADMINS_MAIL_PRIVATE, keeps_admins_mail_private(naming.role));
 	if (should_adopt(t))
 		naming_adopt(t, config);
 	if (should_switch_strictness(t))
@@ -210,7 +216,7 @@ void role_naming_json(const struct role *r, struct buffer *to)
 {
 	struct buffer rules = { 0 };
 
-	json_key_bool(to, "domain_admins_keep_names", config_switch(r->config, "domain_admins_keep_names"));
+	json_key_bool(to, "admin_mail_private", keeps_admins_mail_private(r));
 	if (naming_disagrees(r->config, &rules)) {
 		json_key_string(to, "site_naming", buffer_bytes(&rules));
 		naming_change_json(r->config, to);

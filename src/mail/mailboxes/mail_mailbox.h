@@ -51,7 +51,4 @@ acl_rights_t mail_acl_fixed_rights(const struct mail_user *u, struct bytes name,
 /* The mailbox need not exist, and no right is needed. */
 void mail_subscribe(const struct mail_user *u, struct bytes name, bool subscribes, mail_done_fn *done);
 
-/* Check `defaultacl`, the ACL of a new shared tree. */
-bool mail_check_default_acl(const struct config *c, struct fault *why);
-
 #endif

@@ -1,13 +1,12 @@
 /* mailbox_create.c - the parent of a new name is searched level by level, first in the store and then at the directory.
  */
+#include "acl_inherit.h"
 #include "drained.h"
-#include "acl_words.h"
 #include "mail_metadata.h"
 #include "mailbox_call.h"
 #include "placement.h"
 #include "registry.h"
 #include "strict_accounts.h"
-#include "words.h"
 
 struct creation {
 	struct mailbox_call c;
@@ -16,37 +15,6 @@ struct creation {
 	size_t last_parent; /* the length of the last level that create_parent() has been called for */
 	bool is_private, with_parents, may_precede_record;
 };
-
-/* `defaultacl` as an ACL, which the caller frees in any case. False: the value is wrong. */
-static bool default_acl(const struct config *c, struct buffer *acl_r)
-{
-	struct bytes rest = bytes_of(config_string(c, "defaultacl")), identifier, letters;
-
-	*acl_r = (struct buffer){ 0 };
-	while (words_next(&rest, &identifier)) {
-		struct buffer more = { 0 };
-		acl_rights_t rights = 0;
-
-		/* "none", alone or as rights, is how Cyrus sites commonly say that there are none. */
-		if (!words_next(&rest, &letters))
-			return bytes_equal_str(identifier, "none");
-		if (!acl_rights_parse(c, acl_letters_of_word(letters), &rights))
-			return false;
-		acl_set(&more, buffer_bytes(acl_r), identifier, rights);
-		buffer_fini(acl_r);
-		*acl_r = more;
-	}
-	return true;
-}
-
-bool mail_check_default_acl(const struct config *c, struct fault *why)
-{
-	struct buffer acl;
-	bool ok = default_acl(c, &acl);
-
-	buffer_fini(&acl);
-	return ok || config_fault(c, "defaultacl", why, "wants pairs of identifier and rights, such as: anyone lrs");
-}
 
 /* Existing levels stay as they are. So does the name of a user, which a login may have given in UTF-8. */
 static struct bytes new_levels(const struct mailbox_call *c, bool has_parent)
@@ -62,7 +30,7 @@ static struct bytes first_acl(struct mailbox_call *c, bool is_private)
 	if (names_owner(&c->user->names, c->target.name, &owner))
 		acl_write_default(&acl, buffer_bytes(&owner));
 	else if (!is_private)
-		(void)default_acl(c->user->server->cfg, &acl); /* it was checked at the start */
+		(void)acl_of_new_tree(c->user->server->cfg, &acl); /* it was checked at the start */
 	buffer_fini(&owner);
 	return arena_adopt(&c->call.arena, &acl);
 }

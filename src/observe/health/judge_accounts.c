@@ -255,12 +255,12 @@ void judge_naming(struct health *h)
 	health_add(h, (struct health_problem){ HEALTH_WARNING, "naming_differs", "murder", text, advice });
 }
 
-static const char *daemons_that_change_names(struct health *h)
+static const char *daemons_that_expose_admins(struct health *h)
 {
 	const char *list = "";
 
 	HEALTH_EACH (d, h->daemons, h->daemon_count) {
-		if (d->role != HEALTH_MUPDATE && d->page != NULL && !json_get_flag(d->page, "domain_admins_keep_names"))
+		if (d->role != HEALTH_MUPDATE && d->page != NULL && !json_get_flag(d->page, "admin_mail_private"))
 			list = health_join(h, list, health_name(h, d));
 	}
 	return list;
@@ -273,8 +273,8 @@ static void add_exposed_admins(struct health *h, const char *subject, const char
 		who);
 	const char *advice = health_say(
 		h,
-		"Set defaultacl: none on all backends, and domain_admins_keep_names: yes on %s. Or appoint a separate account "
-		"without mail. Then look for misplaced folders with roost folder list.",
+		"When all hosts are upgraded, set domain_admins_keep_names: yes and defaultacl: none for %s. Or appoint a separate "
+		"account without mail. Then look for misplaced folders with roost folder list.",
 		daemons);
 
 	health_add(h, (struct health_problem){ HEALTH_WARNING, "admin_mail_exposed", subject, text, advice });
@@ -282,7 +282,7 @@ static void add_exposed_admins(struct health *h, const char *subject, const char
 
 void judge_domain_admins(struct health *h)
 {
-	const char *daemons = daemons_that_change_names(h);
+	const char *daemons = daemons_that_expose_admins(h);
 	int64_t unnamed = 0;
 
 	if (daemons[0] == '\0')

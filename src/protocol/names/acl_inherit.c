@@ -1,7 +1,9 @@
 /* acl_inherit.c - the ACL of a new mailbox follows the tree that its owner sees. */
 #include "acl_inherit.h"
 
+#include "acl_words.h"
 #include "names_private.h"
+#include "words.h"
 
 bool acl_inherits_beside_inbox(const struct config *config)
 {
@@ -29,4 +31,49 @@ struct bytes acl_inherit(const struct config *config, enum shown_tree tree, stru
 		acl_write_default(&acl, buffer_bytes(&owner));
 	buffer_fini(&owner);
 	return arena_adopt(a, &acl);
+}
+
+bool acl_of_new_tree(const struct config *c, struct buffer *acl_r)
+{
+	struct bytes rest = bytes_of(config_string(c, "defaultacl")), identifier, letters;
+
+	*acl_r = (struct buffer){ 0 };
+	while (words_next(&rest, &identifier)) {
+		struct buffer more = { 0 };
+		acl_rights_t rights = 0;
+
+		/* "none", alone or as rights, is how Cyrus sites commonly say that there are none. */
+		if (!words_next(&rest, &letters))
+			return bytes_equal_str(identifier, "none");
+		if (!acl_rights_parse(c, acl_letters_of_word(letters), &rights))
+			return false;
+		acl_set(&more, buffer_bytes(acl_r), identifier, rights);
+		buffer_fini(acl_r);
+		*acl_r = more;
+	}
+	return true;
+}
+
+bool acl_check_config(const struct config *c, struct fault *why)
+{
+	struct buffer acl;
+	bool ok = acl_of_new_tree(c, &acl);
+
+	buffer_fini(&acl);
+	return ok || config_fault(c, "defaultacl", why, "wants pairs of identifier and rights, such as: anyone lrs");
+}
+
+bool acl_keeps_admins_mail_private(const struct config *c, bool is_backend)
+{
+	struct buffer acl;
+	bool is_private;
+
+	if (!config_switch(c, "domain_admins_keep_names"))
+		return false;
+	if (!is_backend || config_switch(c, "altnamespace"))
+		return true;
+	(void)acl_of_new_tree(c, &acl);
+	is_private = acl.n == 0;
+	buffer_fini(&acl);
+	return is_private;
 }

@@ -24,15 +24,16 @@ ADMINS_NAMESPACE = '* NAMESPACE (("INBOX/" "/")) (("user/" "/")) (("" "/"))'
 
 
 @contextlib.contextmanager
-def firm(frontend="yes", backend="yes", backends=None, web=False, acl="none", release=None, **keys):
-    """Ola is on the first server and Eve on the last. The backends run the executable RELEASE, if one is given."""
-    keys = {**DOMAINS, "strict_logins": "no", **keys}
-    m = Murder(users=(), backends=backends, limits={**keys, KEY: backend, "defaultacl": acl}, sieve=True, rules=OPEN_BACKENDS)
+def firm(frontend=None, backend=None, backends=None, web=False, acl=None, release=None, rules=None, **keys):
+    """Ola is on the first server and Eve on the last. The backends run the executable RELEASE, if one is given.
+    FRONTEND and BACKEND replace a new site's value of KEY, and ACL that of defaultacl."""
+    def given(**values):
+        return {**DOMAINS, **keys, **{key: value for key, value in values.items() if value}}
+    m = Murder(users=(), backends=backends, limits=given(defaultacl=acl, **{KEY: backend}), sieve=True, rules=rules)
     for member in m.members.values() if release else ():
         member.executable = release
-        del member.values[KEY]
     with m:
-        m.add_frontend({**keys, KEY: frontend}, web=web)
+        m.add_frontend(given(**{KEY: frontend}), web=web)
         wait_for(lambda: m.roost("domain", "create", "firm.example", check=False).returncode == 0, "the cluster keeps accounts")
         m.create_account(OLA, "backenda")
         m.create_account(EVE, list(m.servers)[-1])
@@ -77,9 +78,10 @@ def has_ended(c):
     return False
 
 
-@pytest.mark.smoke
-def test_an_administrator_keeps_their_names():
-    with firm(backends=TWO_SERVERS) as m:
+@pytest.mark.smoke("at a frontend")
+@pytest.mark.parametrize("rules", [None, OPEN_BACKENDS], ids=["at a frontend", "also at a backend"])
+def test_an_administrator_keeps_their_names(rules):
+    with firm(backends=TWO_SERVERS, rules=rules) as m:
         before = m.at(OLA)
         for folder in "Sent", "Work/2026", "bob@x.org/Offers":
             save(before, folder)
@@ -88,7 +90,7 @@ def test_an_administrator_keeps_their_names():
         assert appoint(m) == ""
         wait_for(lambda: has_ended(before), "the session with the old rights ends")
 
-        for count, daemon in enumerate((m.frontends[0], m.first), 2):
+        for count, daemon in enumerate((m.frontends[0], m.first) if rules else m.frontends, 2):
             ola = m.at(OLA, daemon)
             assert namespace(ola) == USERS_NAMESPACE
             assert {line for line in listed(ola) if "Other Users" not in line} == folders
@@ -149,7 +151,7 @@ def test_other_domains_give_only_the_rights_of_a_user():
 
 
 def test_the_other_protocols():
-    with firm(web=True) as m:
+    with firm(web=True, rules=OPEN_BACKENDS) as m:
         front = m.frontends[0]
         save(m.at(OLA))
         url, = generate(m.at(OLA), rump("authuser", "/Sent/;UID=1", "ola%40firm.example"))
@@ -193,7 +195,7 @@ def test_a_session_keeps_its_names_across_a_failover():
 
 @pytest.mark.parametrize("frontend, backend", [("yes", "no"), ("no", "yes")])
 def test_the_frontend_decides_for_its_sessions(frontend, backend):
-    with firm(frontend, backend) as m:
+    with firm(frontend, backend, rules=OPEN_BACKENDS) as m:
         assert KEY in appoint(m)
         ola = m.at(OLA)
         said(ola, "ENABLE XUSERNAMES")
@@ -242,11 +244,22 @@ def test_without_the_key_the_appointment_and_the_status_warn():
         assert "Roost-Warning" not in api.request("PUT", f"/domains/firm.example/admins/{EVE}").headers
 
 
+def test_without_altnamespace_the_warnings_need_both_keys():
+    with firm(acl="anyone lrs", altnamespace="no") as m:
+        save(m.at(OLA), "INBOX/Sent")
+        assert "defaultacl" in appoint(m)
+        assert "backenda1" in wait_for(lambda: exposed(m), "the status names her")[OLA]["advice"]
+        reload(m.first, defaultacl="none")
+        assert exposed(m) == {}
+        save(m.at(OLA))
+        assert '"/" Sent' in said(m.at(OLA), 'LIST "" *') and '"/" Sent' not in said(m.at(EVE), 'LIST "" *')
+
+
 @pytest.mark.slow
 @pytest.mark.real_time
 @pytest.mark.older_layout
 def test_a_released_backend_gets_no_name_that_it_would_misread():
-    with firm(acl="anyone lrs", release=released.executable(released.LAST)) as m:
+    with firm("yes", acl="anyone lrs", release=released.executable(released.LAST)) as m:
         assert KEY in appoint(m)
         with pytest.raises(EOFError, match=r"BYE \[UNAVAILABLE\] a server must be upgraded"):
             m.at(OLA).cmd("CREATE Private")

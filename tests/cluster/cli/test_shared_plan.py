@@ -245,3 +245,22 @@ def test_only_one_host_is_in_maintenance(site):
     site.first.roost("host", "maintenance", SECOND)
     for words in ("maintenance", FIRST), ("add", "192.0.2.4"):
         assert f"{SECOND} is in maintenance" in site.second.roost("host", *words, status=1)
+
+
+def test_settings_reach_the_other_host_and_wait_for_its_upgrade(site):
+    first, second = (machine.etc / "setup/private/settings.conf" for machine in (site.first, site.second))
+    first.unlink()  # as on a site of 0.5.0
+    change(site.first, "one")
+    boot(site.second)
+    first.write_text("defaultacl: none\n")
+    with contextlib.ExitStack() as stack:
+        pages = [stack.enter_context(answering(host, body='{"admin_mail_private": false}', port=port))
+                 for host in (FIRST, SECOND) for port in (8080, 8081, 8082)]
+        pages[-2].body = "{}"
+        assert f"on {SECOND} runs an earlier release" in change(site.first, "two", status=1)
+        boot(site.second)
+        assert not second.exists()
+        pages[-2].body = pages[0].body
+        change(site.first, "two")
+    boot(site.second)
+    assert second.read_text() == "defaultacl: none\n"

@@ -100,7 +100,8 @@ def test_an_older_site_gets_settings_only_from_its_operator(site):
 
 
 @pytest.mark.parametrize("line, cause", [("domain_admins_keep_names: perhaps", "domain_admins_keep_names"), ("defaultacls: none", "defaultacl"),
-                                         ("maxmessagesize: 1M", "is not among the site's settings"), ("partition-x: /x", "is not among the site's settings")])
+                                         ("maxmessagesize: 1M", "is not among the site's settings"), ("partition-x: /x", "is not among the site's settings"),
+                                         ("defaultacl: anyone", "wants pairs")])
 def test_a_mistake_in_the_settings_changes_no_file(site, line, cause):
     before = {file: file.read_bytes() for file in site.glob("hosts/*/*.conf")}
     (site / "private/settings.conf").write_text(f"# ours\n{line}\n")

@@ -3,19 +3,37 @@
 
 #include <string.h>
 
+#include "acl_inherit.h"
 #include "config_lines.h"
 #include "file.h"
+#include "site_roles.h"
 
 static const char *settings_path(struct setup *s)
 {
 	return arena_printf(&s->arena, "%s/" SITE_SETTINGS_FILE, s->dir);
 }
 
+/* A host of an earlier release would ignore the settings, and still report the plan as applied. */
+static bool check_hosts_know_settings(struct setup *s, struct fault *why)
+{
+	const bool are_shared = json_object_get(json_object_get(s->revision, "files"), SITE_SETTINGS_FILE) != NULL;
+
+	if (s->follows || s->revision == NULL || are_shared)
+		return true;
+	for (size_t i = 0; i < s->old_hosts; i++) {
+		if (!roles_ask_host(s, s->hosts.at[i], "admin_mail_private", true, &(bool){ true }, why))
+			return fault_context(why, "%s", settings_path(s));
+	}
+	return true;
+}
+
 bool site_settings_provide(struct setup *s, struct fault *why)
 {
 	struct buffer text = { 0 };
 
-	if (s->old_hosts > 0 || setup_exists(settings_path(s)))
+	if (setup_exists(settings_path(s)))
+		return check_hosts_know_settings(s, why);
+	if (s->old_hosts > 0)
 		return true;
 	buffer_add_str(&text, "# `roost setup` writes these keys into the files of all hosts.\n");
 	new_site_rules_add(&text, RULES_SETTINGS, ~0U);
@@ -70,7 +88,7 @@ bool site_settings_add(struct setup *s, enum site_file file, struct buffer *to, 
 	settings = config_parse(text, path, why);
 	if (settings == NULL)
 		return false;
-	ok = add_setting_lines(settings, file, to, why);
+	ok = acl_check_config(settings, why) && add_setting_lines(settings, file, to, why);
 	config_free(&settings);
 	return ok;
 }

@@ -8,7 +8,7 @@
 
 #define SITE_SETTINGS_FILE "private/settings.conf"
 
-/* Create the file if the site is new. */
+/* Create the file if the site is new. False with WHY also if the operator has, and a host runs an earlier release. */
 bool site_settings_provide(struct setup *s, struct fault *why);
 /* Append the keys that belong in FILE. False with WHY: the settings have a mistake. They may be missing. */
 bool site_settings_add(struct setup *s, enum site_file file, struct buffer *to, struct fault *why);

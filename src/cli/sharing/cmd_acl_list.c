@@ -214,6 +214,19 @@ static bool choose_listed_user(struct rights_listing *l, struct fault *why)
 	return true;
 }
 
+/* Returns whether all servers have reported their mailboxes. Otherwise it warns. */
+static bool check_list_is_complete(const struct config *config)
+{
+	struct cluster c;
+	bool is_complete = cluster_read(config, &c, &(struct fault){ 0 });
+
+	if (is_complete)
+		cluster_warn_of_awaited(&c, "folders");
+	is_complete = is_complete && bytes_of(c.awaited).n == 0;
+	cluster_fini(&c);
+	return is_complete;
+}
+
 static bool run_acl_list(const struct args *a, struct fault *why)
 {
 	struct rights_listing l = { .f = folder_admin_new(a),
@@ -229,7 +242,7 @@ static bool run_acl_list(const struct args *a, struct fault *why)
 	printer_list(a->out, "entries", listed_columns);
 	if (!list_all_entries(&l, why))
 		return false;
-	if (l.rows == 0 && l.first_folder.n == 0)
+	if (check_list_is_complete(a->config) && l.rows == 0 && l.first_folder.n == 0)
 		printer_text(a->out, "only the owners have rights in these folders\n");
 	page_print_next(a, l.next);
 	return true;

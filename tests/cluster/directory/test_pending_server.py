@@ -45,7 +45,7 @@ def test_its_mailboxes_are_not_denied(s, command):
     assert "it is not known whether user.dan exists" in output and "backendb" in output
 
 
-@pytest.mark.parametrize("command", ["rebalance", "partition list", "user list"])
+@pytest.mark.parametrize("command", ["acl list", "rebalance", "partition list", "user list"])
 def test_lists_warn_that_they_are_incomplete(s, command):
     assert "have not reported their mailboxes: backendb" in s.roost(*command.split())
 

@@ -18,4 +18,4 @@ ENV HOME=/var/lib/roost
 ENV GLIBC_TUNABLES=glibc.malloc.tcache_count=0
 VOLUME /var/lib/roost /var/spool/roost
 ENTRYPOINT ["roost"]
-CMD ["murder", "--separate", "--dir", "/var/lib/roost/roost-murder"]
+CMD ["murder", "--site", "--dir", "/var/lib/roost/roost-murder"]

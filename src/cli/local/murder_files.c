@@ -308,7 +308,7 @@ static bool write_pair(struct murder *m, size_t i, struct ports *p, struct fault
 	struct services at[MURDER_MEMBERS];
 	struct buffer peers = { 0 };
 	char password[PASSWORD_SIZE + 1];
-	bool ok = murder_make_password(password, why) &&
+	bool ok = murder_site_forget_accounts(m, why) && murder_make_password(password, why) &&
 	          users_set_password(murder_path(m, "users"), bytes_of(pair[0].server), bytes_of(password),
 	                             USERS_ITERATIONS, why);
 
@@ -348,7 +348,7 @@ static const char *shared_password(const struct murder *m, enum daemon_kind kind
 			return config_string(d->config, "proxy_password");
 	}
 	password = arena_alloc(m->arena, PASSWORD_SIZE + 1);
-	if (!murder_make_password(password, why) ||
+	if (!murder_site_forget_accounts(m, why) || !murder_make_password(password, why) ||
 	    !users_set_password(murder_path(m, "users"), bytes_of(account), bytes_of(password), USERS_ITERATIONS, why))
 		return NULL;
 	return password;

@@ -92,7 +92,7 @@ void murder_site_add_keys(enum site_file file, struct buffer *to);
 const char *murder_server_file(const struct murder *m, const char *server);
 /* Write those of these files that are missing or outdated. All configurations have been read. */
 bool murder_site_write_accounts(const struct murder *m, struct fault *why);
-/* Mark them as outdated, before a password changes. */
+/* Mark them as outdated, before the password of a daemon or of the commands changes. Only a site has them. */
 bool murder_site_forget_accounts(const struct murder *m, struct fault *why);
 /* Whether the backends are to be restricted, but that is not in force yet. */
 bool murder_site_awaits_restriction(const struct murder *m);

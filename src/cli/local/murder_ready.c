@@ -107,16 +107,15 @@ static bool imap_do(const struct murder *m, const char *address, const char *com
 	return ok || fault_set(why, FAULT_OPERATOR, "%s: %s", command, cause.what);
 }
 
-/* "user.NAME", a '.' in the name as '^'. */
-static char *inbox_of(const struct murder *m, const char *user)
+/* The internal name, by the rules of the frontends. */
+static struct bytes inbox_of(const struct murder *m, const char *user)
 {
-	char *name = arena_printf(m->arena, "user.%s", user);
+	const struct names names = names_of(m->daemons[m->count - 1].config, BYTES_NONE, true);
+	struct buffer stored = { 0 }, inbox = { 0 };
 
-	for (char *p = name + 5; *p != '\0'; p++) {
-		if (*p == '.')
-			*p = '^';
-	}
-	return name;
+	names_stored_user(&names, bytes_of(user), &stored);
+	names_inbox(&names, arena_adopt(m->arena, &stored), &inbox);
+	return arena_adopt(m->arena, &inbox);
 }
 
 static bool make_inbox(struct murder *m, const char *user, size_t server, const char *front, struct fault *why)
@@ -128,7 +127,7 @@ static bool make_inbox(struct murder *m, const char *user, size_t server, const 
 	names_encode_user(bytes_of(user), &encoded);
 	command = arena_printf(m->arena, "CREATE \"user/%s\" backend%c", arena_adopt_str(m->arena, &encoded),
 	                       (int)('a' + server));
-	return cluster_look_up(m->client, bytes_of(inbox_of(m, user)), &found, why) &&
+	return cluster_look_up(m->client, inbox_of(m, user), &found, why) &&
 	       (found.is_active || imap_do(m, front, command, why));
 }
 

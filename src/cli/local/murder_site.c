@@ -23,7 +23,7 @@ const char *murder_server_file(const struct murder *m, const char *server)
 
 bool murder_site_forget_accounts(const struct murder *m, struct fault *why)
 {
-	return file_replace(murder_server_file(m, FIRST_SERVER), BYTES_NONE, 0600, why);
+	return !m->is_site || file_replace(murder_server_file(m, FIRST_SERVER), BYTES_NONE, 0600, why);
 }
 
 bool murder_site_choose(struct murder *m, bool is_new, struct fault *why)
@@ -40,7 +40,8 @@ void murder_site_add_keys(enum site_file file, struct buffer *to)
 	if (file != SITE_FILE_LOGIN)
 		buffer_add_str(to, "admins: admin " SETUP_COMMAND_ACCOUNT "\nproxyservers: proxy\n");
 	if (file != SITE_FILE_LOGIN && file != SITE_FILE_COMMANDS)
-		buffer_add_str(to, "command_accounts: " SETUP_COMMAND_ACCOUNT "\nprivileged_networks: 127.0.0.1\n");
+		buffer_add_str(to, "command_accounts: " SETUP_COMMAND_ACCOUNT "\nprivileged_networks: 127.0.0.1\n"
+		                   "admin_networks: 127.0.0.1\n");
 	if (file == SITE_FILE_BACKEND || file == SITE_FILE_FRONTEND)
 		buffer_add_str(to, "defaultdomain: " LOCAL_DOMAIN "\nmetadata_server: " FIRST_SERVER "\n");
 	new_site_rules_add(to, RULES_ALL, file);

@@ -1,4 +1,4 @@
-"""`roost murder --separate`: the login processes, their supervision, and the layout that a directory keeps."""
+"""`roost murder --separate` and `--site`: the login processes, their supervision, and the layout that a directory keeps."""
 import contextlib
 import json
 import re
@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from api import Api, basic
 from local import ADMIN, LocalMurder, has_ended, password_of
-from roost import http, send_signal, wait_for
+from roost import Raw, http, send_signal, wait_for
 
 MAX_DIR_BYTES = 78
 
@@ -47,9 +47,10 @@ def d():
     cluster.give_back()
 
 
-@pytest.mark.smoke
-def test_the_printed_suggestions_work(d):
-    with serving(d, "--separate") as printed:
+@pytest.mark.smoke("--site")
+@pytest.mark.parametrize("option", ["--site", "--separate"])
+def test_the_printed_suggestions_work(d, option):
+    with serving(d, option) as printed:
         outputs = ""
         for line in re.search(r"(?s)Try:\n(.*?)\n\n", printed)[1].splitlines():
             done = subprocess.run(line, shell=True, capture_output=True, text=True, timeout=60)
@@ -66,12 +67,13 @@ def test_the_printed_suggestions_work(d):
             subprocess.run(["curl", "-fsS", *options, url], stdout=subprocess.DEVNULL, check=True, timeout=60)
 
 
-def test_commands_and_the_api_work(d):
-    with serving(d, "--separate"):
+@pytest.mark.parametrize("option", ["--site", "--separate"])
+def test_commands_and_the_api_work(d, option):
+    with serving(d, option):
         api = Api(d.info["api"], basic("admin", ADMIN))
         api.post("/users", {"name": "annabel", "password": password_of("annabel")})
-        d.create_account("robert", "--murder", d.dir, password=password_of("robert"))
-        with d.imap("annabel", mailbox="INBOX"), d.imap("robert", mailbox="INBOX"):
+        d.create_account("roberta", "--murder", d.dir, password=password_of("roberta"))
+        with d.imap("annabel", mailbox="INBOX"), d.imap("roberta", mailbox="INBOX"):
             assert "annabel" in d.roost("session", "list", "--murder", d.dir).stdout
         wait_for(lambda: "All is well" in d.roost("status", "--murder", d.dir).stdout, "the status has no problem")
 
@@ -134,6 +136,41 @@ def test_an_older_directory_keeps_its_layout(d):
         for frontend in 0, 1:
             assert "login" not in d.info["frontends"][frontend]
             d.imap("fred", frontend=frontend, mailbox="INBOX").logout()
+
+
+def test_a_site_serves_with_strict_logins_and_restricted_backends(d):
+    with serving(d, "--site"):
+        assert d.own_status("mupdate")["restrict_backends"]["in_force"]
+        backend = int(d.daemon(d.wait_master("backenda"))["imap"].rpartition(":")[2])
+        for name, password in ("fred", password_of("fred")), ("admin", ADMIN):
+            with contextlib.closing(Raw(backend)) as c:
+                assert c.line() and c.cmd(f"LOGIN {name} {password}")[1].startswith("NO")
+        assert "at least 10 characters" in d.roost("user", "create", "joe", "--password-stdin", text="short\n", status=1)
+    assert "reserved for a daemon" in refusal(d, "--user", "site_commands:secret")
+
+
+@pytest.mark.parametrize("lost", ["frontend1.conf", "cli.conf", "backenda.users", "backendb.users"])
+def test_a_site_keeps_its_rules_and_replaces_a_missing_file(d, lost):
+    """The option is given only once. A name with the site's domain is that of the user without it."""
+    d.pairs = 2
+    with serving(d, "--site", "--user", "ann@example.org:pw-ann"):
+        before = files(d)
+    Path(d.dir, lost).unlink()
+    if lost == "backenda.users":
+        Path(d.dir, lost).touch()  # as an interrupted start leaves it
+    with serving(d, "--user", "ann@example.org:pw-ann"):
+        assert {name: set(keys) for name, keys in files(d).items()} == {name: set(keys) for name, keys in before.items()}
+        for user in "fred", "ann":
+            d.imap(user, mailbox="INBOX").logout()
+        d.move_away("fred")
+
+
+def test_a_directory_without_a_sites_rules_stays_so(d):
+    with serving(d, "--separate"):
+        before = files(d)
+    with serving(d, "--site") as printed:
+        assert "--site needs a new directory" in printed and files(d) == before
+    assert not any("strict_logins" in keys or "restrict_backends" in keys for keys in before.values())
 
 
 def test_the_longest_directory_serves_and_a_longer_one_is_refused(d):

@@ -1,4 +1,4 @@
-"""The keys that `roost setup` of 0.5.0 gave a new site. Tests of that release use them instead of the keys of today's setup."""
+"""The rules with which tests/released/0.5.0.tar.xz was written: those keys of a new site of that release that affect stored data."""
 
 SHARED = {"strict_logins": "yes", "restrict_backends": "yes", "privileged_networks": "192.0.2.0/24", "strict_accounts": "yes",
           "strict_revocations": "yes", "sandbox": "yes"}

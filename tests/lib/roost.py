@@ -154,10 +154,10 @@ def server_salt(server):
     return b"roost-server:" + hashlib.sha256(server.lower().encode()).digest()
 
 
-def rules_for(role, changes=None):
+def rules_for(role, changes=None, executable=ROOST):
     """The keys that a new site has in the file of ROLE, which is a name of site_rules.FILES. CHANGES gives some another value, or removes them
     with None."""
-    rules = site_rules.rules_of(ROOST, role)
+    rules = site_rules.rules_of(executable, role)
     changed = {key: (changes or {}).get(key, value) for key, value in rules.items()}
     return {key: value for key, value in changed.items() if value is not None}
 
@@ -445,14 +445,14 @@ class Murder(Administered):
     password = PASSWORD  # of the accounts in its users_file
 
     def __init__(self, users=("fred", "bob"), backends=None, limits=None, loops=2, notes_logins=False, partitions=(), sieve=False, separated=None,
-                 site=None, rules=None):
+                 site=None, rules=None, setup=ROOST):
         """NOTES_LOGINS: as by default; also for members of the last release, which refuse the key that turns it off.
         PARTITIONS: names of those beside "default". SIEVE: members and frontends serve ManageSieve at their .sieve.
         SEPARATED: whether each frontend has a login process; by default as in LAYOUT.
         SITE: all files have the keys of a new site, with the changes RULES (see rules_for()). That is the default with login processes. Tests of a
-        backend alone and of released layouts turn it off."""
+        backend alone and of released layouts turn it off. SETUP: the executable whose setup writes those keys."""
         self.separated = separated = LAYOUT.separated if separated is None else separated
-        self.is_site, self.rules = separated if site is None else site, rules
+        self.is_site, self.rules, self.setup_program = separated if site is None else site, rules, setup
         self.is_restricted = self.keys_of("mupdate").get("restrict_backends") == "yes"
         tickets = {"frontend_accounts": RESTRICTED, "ticket_key": TICKET_KEY} if separated else {}
         self.services = ("imap", "lmtp", "pop3", "admin") + (("sieve",) if sieve else ())
@@ -505,7 +505,7 @@ class Murder(Administered):
         self.companions = []  # relays and other servers of the test, which stop() closes
 
     def rules_of(self, role):
-        return rules_for(role, self.rules) if self.is_site else {}
+        return rules_for(role, self.rules, self.setup_program) if self.is_site else {}
 
     def keys_of(self, role):
         """The site's keys for the file of ROLE. One account, admin, serves both as the administrator and for commands."""

@@ -4,7 +4,6 @@ import contextlib
 import pytest
 
 import released
-import released_layout
 from authenticator import App, Person
 from jmap import Client, basic
 from local import Lmtp
@@ -23,13 +22,10 @@ class Site(Murder):
     """The pair backenda, the server backendb and one frontend, which all run the executable .old at first."""
 
     def __init__(self, old):
-        super().__init__([], {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, separated=True)
+        super().__init__([], {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, separated=True, setup=old)
         self.old, self.names = old, []
         for daemon in self.mupdate, *self.members.values():
             daemon.executable = old
-
-    def rules_of(self, role):
-        return released_layout.RULES[role]
 
     def __enter__(self):
         self.start()

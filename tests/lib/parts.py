@@ -12,6 +12,7 @@ from builds import ARM64, ASAN, COVERAGE, OPTIMIZED, ROOT, TSAN
 from digests import PRODUCT, Tree
 from runner import Job, Outcome
 
+FUZZ_SOURCES = ["tests/fuzz/*", "tests/unit/*.h"]
 OWN_FOLDERS = "wire cluster scheduler lint"
 SITE_PACKAGES = OPTIMIZED.path / "site-deb"
 
@@ -84,7 +85,7 @@ def sanitized_daemons(run):
 def fuzzing(run):
     """each parser, for a fixed number of inputs"""
     run.build(ASAN, "fuzzers")
-    job = Job("briefly", ["tests/fuzz/briefly"], ["tests/fuzz/*"], lambda code, output: Outcome(output.count("\nfuzzed "), int(code != 0)))
+    job = Job("briefly", ["tests/fuzz/briefly"], FUZZ_SOURCES, lambda code, output: Outcome(output.count("\nfuzzed "), int(code != 0)))
     run.run_job(job, TMPDIR=run.memory)
 
 

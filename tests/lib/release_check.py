@@ -39,6 +39,7 @@ class Result:
     seconds: float = 0
     outcome: Outcome = dataclasses.field(default_factory=Outcome)
     failures: list = dataclasses.field(default_factory=list)
+    earlier_failures: int = 0  # runs with the same digest in which a test has failed
 
     def to_json(self):
         return json.dumps(dataclasses.asdict(self))
@@ -175,6 +176,9 @@ class ReleaseCheck(Runner):
         survey, began = Survey(self.parts[name]), time.monotonic()
         self.totals, self.failures, self.reused_seconds = Outcome(), [], 0
         result = Result(survey.digest(self.tree), self.commit, outcome=self.totals, failures=self.failures)
+        earlier = load(self.path_of(name))
+        if earlier.digest == result.digest:
+            result.earlier_failures = earlier.earlier_failures + (earlier.is_finished and earlier.outcome.failed > 0)
         save(self.path_of(name), result)
         try:
             with mock.patch.dict(os.environ):
@@ -204,8 +208,9 @@ class ReleaseCheck(Runner):
         print("\n" + row.format("part", "result", *Outcome().counts(), "minutes", "commit", "").rstrip())
         for name, result in results.items():
             figures = [*result.outcome.counts().values(), f"{result.seconds / 60:.1f}"] if result.digest else [""] * 5
-            note = f"over {LIMIT_MINUTES} minutes" if result.seconds > LIMIT_MINUTES * 60 else ""
-            print(row.format(name, states[name], *figures, result.commit, note).rstrip())
+            notes = [f"over {LIMIT_MINUTES} minutes"] if result.seconds > LIMIT_MINUTES * 60 else []
+            notes += [f"earlier failures with the same files: {result.earlier_failures}"] if result.earlier_failures else []
+            print(row.format(name, states[name], *figures, result.commit, "; ".join(notes)).rstrip())
         green = list(states.values()).count("green")
         print(f"{green} of {len(states)} parts are green.")
         return green == len(states)

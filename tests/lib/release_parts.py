@@ -74,7 +74,7 @@ def jmap_faults(run):
 
 def fuzzers(run):
     """all fuzz targets with new inputs"""
-    run.run_job(Job("run", ["tests/fuzz/run", "--seconds", SECONDS], ["tests/fuzz/*"]), with_limit(LARGE_LIMIT_S))
+    run.run_job(Job("run", ["tests/fuzz/run", "--seconds", SECONDS], parts.FUZZ_SOURCES), with_limit(LARGE_LIMIT_S))
 
 
 def reported_outcome(code, output):

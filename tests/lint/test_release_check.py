@@ -72,7 +72,7 @@ def project(tmp_path):
     return Project(tmp_path)
 
 
-def test_only_jobs_that_are_not_green_are_repeated(project):
+def test_only_jobs_that_are_not_green_are_repeated(project, capsys):
     assert project.states() == ["not run", "not run"]
     project.prints("c", "1 failed in 1s")
     assert project.run() == "acd" and project.states() == ["FAILED", "green"]
@@ -82,6 +82,8 @@ def test_only_jobs_that_are_not_green_are_repeated(project):
     assert project.run() == ""
     assert load(project.root / "build/release-check/parts/first").outcome == Outcome(passed=3)
     assert (project.root / "build/release-check/failures.log").read_text().count("first: c\n") == 2
+    project.new_check().print_table()
+    assert re.search(r"(?m)^first +green .* earlier failures with the same files: 2$", capsys.readouterr().out)
 
 
 def test_an_interrupted_part_continues(project):

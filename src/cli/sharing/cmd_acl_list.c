@@ -1,5 +1,5 @@
-/* cmd_acl_list.c - `roost acl list`: the rights that others have in users' folders. The directory has the ACLs of all
- * servers, so no backend is asked. */
+/* cmd_acl_list.c - `roost acl list`: the rights that others have in users' or shared folders. The directory has the
+ * ACLs of all servers, so no backend is asked. */
 #include <stdlib.h>
 
 #include "acl_words.h"
@@ -27,6 +27,8 @@ struct rights_listing {
 	struct folder_admin *f;
 	const struct config *config;
 	struct bytes only_inbox, only_domain; /* empty: any */
+	bool lists_shared;                    /* shared folders, instead of those of users */
+	bool has_found_folder;                /* also one without entries */
 
 	struct bytes first_folder, first_identifier; /* of the page */
 	size_t limit;                                /* of its rows; 0: none */
@@ -45,8 +47,7 @@ static bool is_folder_owner(const struct rights_listing *l, struct bytes folder,
 	struct buffer owner = { 0 };
 	bool is_owner;
 
-	(void)names_owner(&names, folder, &owner);
-	is_owner = names_same_user(l->config, buffer_bytes(&owner), identifier);
+	is_owner = names_owner(&names, folder, &owner) && names_same_user(l->config, buffer_bytes(&owner), identifier);
 	buffer_fini(&owner);
 	return is_owner;
 }
@@ -68,16 +69,24 @@ static struct listed_entries entries_of_others(const struct rights_listing *l, s
 	return list;
 }
 
-static bool is_opened_by_user(void *arg, struct bytes name, struct bytes acl)
+static bool is_of_listed_kind(const struct rights_listing *l, struct bytes name)
 {
-	const struct rights_listing *l = arg;
+	return !names_is_deleted(name, NULL, NULL) && names_is_user_root(names_top(name)) != l->lists_shared;
+}
+
+static bool has_listed_entries(void *arg, struct bytes name, struct bytes acl)
+{
+	struct rights_listing *l = arg;
 	const struct bytes top = names_top(name);
 
-	if (!mailbox_is_mail(acl) || !names_is_user_root(top))
+	if (!mailbox_is_mail(acl) || !is_of_listed_kind(l, name))
 		return false;
 	if (l->only_inbox.n > 0 && !bytes_equal(top, l->only_inbox))
 		return false;
-	return cluster_domain_has(l->config, l->only_domain, name) && entries_of_others(l, name, acl).count > 0;
+	if (!cluster_domain_has(l->config, l->only_domain, name))
+		return false;
+	l->has_found_folder = true;
+	return entries_of_others(l, name, acl).count > 0;
 }
 
 /* Only the backends know the members of all groups, so a denial for a group does not count against a user here. */
@@ -132,7 +141,7 @@ static bool read_rights_cursor(struct rights_listing *l, struct bytes cursor, st
 
 	l->first_folder = arena_adopt(l->f->arena, &decoded);
 	l->first_identifier = bytes_cut(&l->first_folder, '\t');
-	if (cursor.n > 0 && (!is_valid || !names_is_user_root(names_top(l->first_folder))))
+	if (cursor.n > 0 && (!is_valid || !is_of_listed_kind(l, l->first_folder)))
 		return page_fail_unknown(why);
 	return true;
 }
@@ -159,7 +168,7 @@ static void print_listed_entry(struct rights_listing *l, const struct folder *fo
 {
 	struct cell is_same = cell_str(NULL);
 
-	if (!bytes_equal(folder->name, l->inbox))
+	if (!l->lists_shared && !bytes_equal(folder->name, l->inbox))
 		is_same = cell_bool(acl_get_for(l->inbox_acl, l->config, e->identifier) == e->rights);
 	PRINTER_ROW(l->f->args->out, cell_text(e->identifier), cell_str(folder_letters(l->f, e->rights)),
 	            cell_str(acl_word_of_rights(e->rights)), cell_bool(entry_allows_reading(l, folder->acl, e)),
@@ -171,7 +180,7 @@ static bool list_folder_entries(struct rights_listing *l, const struct folder *f
 {
 	const struct listed_entries entries = entries_of_others(l, folder->name, folder->acl);
 
-	if (!look_up_inbox_acl(l, names_top(folder->name), why))
+	if (!l->lists_shared && !look_up_inbox_acl(l, names_top(folder->name), why))
 		return false;
 	for (size_t i = 0; i < entries.count && l->next.n == 0; i++) {
 		const struct listed_entry *e = &entries.at[i];
@@ -194,7 +203,7 @@ static bool list_all_entries(struct rights_listing *l, struct fault *why)
 	if (l->only_inbox.n == 0)
 		page.prefix = cluster_domain_prefix(l->config, l->only_domain, l->f->arena);
 	do {
-		if (!folder_find(l->f, &page, is_opened_by_user, l, &folders, why))
+		if (!folder_find(l->f, &page, has_listed_entries, l, &folders, why))
 			return false;
 		for (size_t i = 0; i < folders.count && l->next.n == 0; i++) {
 			if (!list_folder_entries(l, &folders.at[i], why))
@@ -227,10 +236,18 @@ static bool check_list_is_complete(const struct config *config)
 	return is_complete;
 }
 
+static const char *describe_empty_list(const struct rights_listing *l)
+{
+	if (!l->has_found_folder)
+		return "there are no such folders";
+	return l->lists_shared ? "nobody has rights in these folders" : "only the owners have rights in these folders";
+}
+
 static bool run_acl_list(const struct args *a, struct fault *why)
 {
 	struct rights_listing l = { .f = folder_admin_new(a),
 		                    .config = a->config,
+		                    .lists_shared = args_has(a, "--shared"),
 		                    .limit = args_number(a, "--limit", 0) };
 
 	if (!read_rights_cursor(&l, bytes_of(args_text(a, "--from")), why))
@@ -243,7 +260,7 @@ static bool run_acl_list(const struct args *a, struct fault *why)
 	if (!list_all_entries(&l, why))
 		return false;
 	if (check_list_is_complete(a->config) && l.rows == 0 && l.first_folder.n == 0)
-		printer_text(a->out, "only the owners have rights in these folders\n");
+		printer_text(a->out, "%s\n", describe_empty_list(&l));
 	page_print_next(a, l.next);
 	return true;
 }
@@ -265,6 +282,7 @@ const struct cli_command roost_acl_list = {
 		  .help = "List only this user's folders." },
 		{ .name = "--domain", .value = "DOMAIN", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "List only the folders of this domain's users." },
+		{ .name = "--shared", .excludes = "--user", .help = "List the entries of shared folders instead." },
 		OPTIONS_OF_PAGE, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.effect = COMMAND_SHOWS,

@@ -274,7 +274,7 @@ static void add_exposed_admins(struct health *h, const char *subject, const char
 	const char *advice = health_say(
 		h,
 		"When all hosts are upgraded, set domain_admins_keep_names: yes and defaultacl: none for %s. Or appoint a separate "
-		"account without mail. Then look for misplaced folders with roost folder list.",
+		"account without mail. Also close the folders that their client has created: roost acl list --shared.",
 		daemons);
 
 	health_add(h, (struct health_problem){ HEALTH_WARNING, "admin_mail_exposed", subject, text, advice });

@@ -60,7 +60,8 @@ bool acl_check_config(const struct config *c, struct fault *why)
 	bool ok = acl_of_new_tree(c, &acl);
 
 	buffer_fini(&acl);
-	return ok || config_fault(c, "defaultacl", why, "wants pairs of identifier and rights, such as: anyone lrs");
+	return ok ||
+	       config_fault(c, "defaultacl", why, "wants pairs of identifier and rights, such as: anyone lrs; or none");
 }
 
 bool acl_keeps_admins_mail_private(const struct config *c, bool is_backend)

@@ -226,6 +226,19 @@ def test_the_list_of_rights(site):
         assert "no user nobody" in site.roost("acl", "list", "--user", "nobody", status=1)
 
 
+def test_the_list_of_shared_folders(site):
+    assert "no such folders" in site.roost("acl", "list", "--domain", "nowhere.example")
+    for name in "Gone", "Open", "Open/Below", "Closed":
+        site.admin(f"CREATE {name}")
+    for name in "Gone", "Open", "Open/Below":
+        site.admin(f"SETACL {name} anyone lr")
+    site.admin("DELETE Gone")
+    first = site.json("acl", "list", "--shared", "--limit", 1)
+    entries = first["entries"] + site.json("acl", "list", "--shared", "--from", first["next"])["entries"]
+    assert [(e["folder"], e["identifier"], e["reads"], e["same_as_inbox"]) for e in entries] == [(f, "anyone", True, None) for f in ("Open", "Open/Below")]
+    assert "Open" not in site.roost("acl", "list")
+
+
 def test_the_api_lists_only_the_callers_domain():
     site = api_site.start()
     try:

@@ -18,6 +18,9 @@ class AliasSite(Murder):
         self.registry = registry.connect(self)
         with open(self.config, "a") as f:
             f.writelines(f"{key}: {frontend[key]}\n" for key in ("virtdomains", "defaultdomain") if key in frontend)
+        if self.is_site:
+            for domain in sorted({name.partition("@")[2] for name in users} - {"", self.front.values.get("defaultdomain")}):
+                self.roost("domain", "create", domain)
         for name, server in users.items():
             self.add_user(name, server)
         return self

@@ -9,7 +9,7 @@ from etcd import Directories, Etcd
 from imap_commands import fill
 from local import LocalMurder
 from mupdate import Directory
-from roost import Murder
+from roost import OPEN_BACKENDS, Murder
 
 
 def running(cluster):
@@ -18,10 +18,20 @@ def running(cluster):
     cluster.stop()
 
 
+def with_rules(rules, fixture="murder"):
+    """A mark for a test that needs other RULES than those of a new site, in `murder` or `backend`."""
+    return pytest.mark.parametrize(fixture, [rules], indirect=True, ids=["other_rules"])
+
+
+def start_for(request):
+    changes = {"rules": request.param} if hasattr(request, "param") else {}
+    return request.module.start_cluster(**changes)
+
+
 @pytest.fixture(scope="module")
 def murder(request):
-    """The cluster that the test file's start_cluster() returns."""
-    yield from running(request.module.start_cluster())
+    """The cluster that the test file's start_cluster() returns. A test that is marked with_rules() passes it those."""
+    yield from running(start_for(request))
 
 
 @pytest.fixture(scope="module")
@@ -32,7 +42,7 @@ def m(murder):
 @pytest.fixture
 def own_murder(request):
     """Like `murder`, but for one test only."""
-    yield from running(request.module.start_cluster())
+    yield from running(start_for(request))
 
 
 @pytest.fixture(scope="session")
@@ -75,23 +85,29 @@ def with_box(session):
 
 
 @pytest.fixture(scope="session")
-def backend():
+def backend(request):
     m = Murder(users=["fred", "bob", "ann", "cleo"], limits={"duplicatesuppression": "yes", "imap_max_line": "4K", "imap_max_literal": "8K",
                                                               "imap_max_command": "16K", "imap_max_list": "100",
-                                                              "imap_max_depth": "10", "maxmessagesize": "1M", "imap_max_append": "3M"}).start()
+                                                              "imap_max_depth": "10", "maxmessagesize": "1M", "imap_max_append": "3M"},
+               rules=getattr(request, "param", None)).start()
     for u in ("fred", "bob", "ann", "cleo"):
         m.create_user(u)
     yield m
     m.stop()
 
 
+# A mark for a test of `port` in which a user's own login at the backend differs from a frontend's login for that user.
+own_login_at_backend = pytest.mark.parametrize("fronted, port", [(OPEN_BACKENDS, "backend"), (None, "frontend")], indirect=True, ids=["backend", "frontend"])
+
+
 @pytest.fixture(scope="session")
-def fronted():
+def fronted(request):
     """Two servers of one member each and a frontend before them, with the limits of `backend`."""
     limits = {"imap_max_line": "4K", "imap_max_literal": "8K", "imap_max_command": "16K", "imap_max_list": "100",
               "imap_max_depth": "10", "maxmessagesize": "1M", "imap_max_append": "3M", "metadata_max_value": "2K", "annotation_max_value": "2K", "annotation_max_entries": "12",
               "metadata_max_entries": "12", "metadata_max_name": "64", "metadata_admin": "mailto:postmaster@example.com"}
-    m = Murder(users=["fred", "bob", "ann"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits=limits).start()
+    m = Murder(users=["fred", "bob", "ann"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits=limits,
+               rules=getattr(request, "param", None)).start()
     m.add_frontend(limits)
     for u in ("fred", "bob", "ann"):
         m.create_user(u)

@@ -547,7 +547,8 @@ class Murder(Administered):
         self.frontends.append(d)
         d.start()
         wait_for(lambda: http(f"127.0.0.1:{d.admin}", "/readyz")[0] == 200, "the frontend serves")
-        if self.is_restricted and len(self.frontends) == 1:
+        has_backend = any(member.process for member in self.members.values())
+        if self.is_restricted and len(self.frontends) == 1 and has_backend:
             wait_for(lambda: is_sealing(status(d)), "the backends are restricted")
         return d
 
@@ -704,11 +705,15 @@ class Raw:
                 return lines, line[len(tag) + 1:]
             lines.append(line)
 
+    def login_command(self, user, password=PASSWORD):
+        """The backends of a site admit no users, so there it logs in as a frontend does. USER may be a quoted string."""
+        name = user.strip('"')
+        if needs_proxy(self.port, name):
+            return f"AUTHENTICATE PLAIN {plain_response(name, 'frontend', password)}"
+        return f"LOGIN {user} {password}"
+
     def login(self, user, password=PASSWORD):
-        """The backends of a site admit no users, so there it logs in as a frontend does."""
-        if needs_proxy(self.port, user):
-            return self.login_by_proxy(user, password)
-        return self.open_session(f"LOGIN {user} {password}")
+        return self.open_session(self.login_command(user, password))
 
     def login_by_proxy(self, user, password=PASSWORD):
         return self.open_session(f"AUTHENTICATE PLAIN {plain_response(user, 'frontend', password)}")

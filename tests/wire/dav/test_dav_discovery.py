@@ -69,10 +69,12 @@ def test_browsing(ann):
 
 def test_names_addresses_and_rooms(dav_cluster, ann, bob):
     own, everywhere = f"a&b-{ann.name}@example.org", f"all-{ann.name}"
-    for alias in own, everywhere:
-        administer(dav_cluster, "alias", "add", alias, ann.name)
+    administer(dav_cluster, "alias", "add", everywhere, ann.name)
     with contextlib.closing(connect(dav_cluster)) as registry:
-        key = "account/" + registry.account(ann.name)["id"]
+        account = registry.account(ann.name)["id"]
+        for prefix in "alias/", f"alias-of/{account}/":  # strict_accounts refuses the name, but an older site may have it
+            registry.put(prefix + own, registry.get(prefix + everywhere))
+        key = "account/" + account
         registry.put(key, {**registry.get(key), "display_name": "Änn <A>"})
     wait_for_copies(dav_cluster)
     names = "D:displayname", "C:calendar-user-address-set", "CS:email-address-set", "C:calendar-user-type", "D:group-membership"

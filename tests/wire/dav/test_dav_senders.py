@@ -29,10 +29,10 @@ def send(dav_cluster, ann):
 
 
 @pytest.fixture
-def verifying(dav_cluster):
-    reload(dav_cluster.members["backenda1"], spam_trust_verified_from="yes")
-    yield
+def not_verifying(dav_cluster):
     reload(dav_cluster.members["backenda1"], spam_trust_verified_from=None)
+    yield
+    reload(dav_cluster.members["backenda1"], spam_trust_verified_from="yes")
 
 
 def version(user, organizer, method="REQUEST", **properties):
@@ -96,19 +96,23 @@ def test_nobody_poses_as_a_local_organizer(ann, bob, send):
     assert not ann.members(ann.calendar)
 
 
+@pytest.mark.parametrize("is_verified", [True, False])
 @pytest.mark.parametrize("is_bound", [True, False])
-def test_icloud_acts_only_for_the_meetings_own_organizer(ann, send, is_bound):
+def test_icloud_acts_only_for_the_meetings_own_organizer(request, ann, send, is_bound, is_verified):
+    proof = {"X_Roost_Verified_From": ICLOUD} if is_verified else {}
+    if not is_verified:
+        request.getfixturevalue("not_verifying")
     if is_bound:
-        assert not send(ICLOUD, version(ann, "2_a@imip.me.com"))
+        assert not send(ICLOUD, version(ann, "2_a@imip.me.com"), **proof)
     else:
         ann.add(version(ann, "2_a@imip.me.com", None))
     assert "sender" in send(EVE, version(ann, "2_a@imip.me.com"))
-    assert "another organizer" in send(ICLOUD, version(ann, "2_b@imip.me.com", "CANCEL", sequence="1"))
-    assert not send(ICLOUD, version(ann, "2_a@imip.me.com", "CANCEL", sequence="1")) and "CANCELLED" in stored(ann)
+    assert "another organizer" in send(ICLOUD, version(ann, "2_b@imip.me.com", "CANCEL", sequence="1"), **proof)
+    assert not send(ICLOUD, version(ann, "2_a@imip.me.com", "CANCEL", sequence="1"), **proof) and "CANCELLED" in stored(ann)
 
 
 @pytest.mark.parametrize("author", [CAROL, GIL])
-def test_only_the_sites_own_verification_counts(ann, send, verifying, author):
+def test_only_the_sites_own_verification_counts(ann, send, author):
     assert not send(author, version(ann, CAROL, sequence="99", summary="Forged"))
     assert not send(author, version(ann, CAROL), X_Roost_Verified_From=author) and "Forged" not in stored(ann)
     cancel = version(ann, CAROL, "CANCEL", sequence="1")
@@ -117,7 +121,7 @@ def test_only_the_sites_own_verification_counts(ann, send, verifying, author):
     assert not send(author, cancel, X_Roost_Verified_From=author)
 
 
-def test_a_service_replies_for_its_own_domain(ann, bob, send, verifying):
+def test_a_service_replies_for_its_own_domain(ann, bob, send):
     path, service = invite(ann, CAROL, "pat@gmail.com", bob.address, uid="one"), "calendar@example.net"
     for author, attendee in (GIL, CAROL), ("calendar@example.com", CAROL), ("calendar@gmail.com", "pat@gmail.com"), ("calendar@example.org", bob.address):
         assert "neither an attendee" in send(author, reply(ann, attendee, "one", "DECLINED"), X_Roost_Verified_From=author)
@@ -243,7 +247,7 @@ def test_a_time_is_proposed_among_local_users(dav_cluster, ann, bob):
 def test_a_site_without_a_domain():
     """Ann has the address that she would have had before a move."""
     with contextlib.ExitStack() as stack:
-        cluster = JmapCluster({"backenda": ["backenda1"], "backendb": ["backendb1"]})
+        cluster = JmapCluster({"backenda": ["backenda1"], "backendb": ["backendb1"]}, rules={"virtdomains": None, "defaultdomain": None})
         stack.callback(cluster.start().stop)
         ann, bob = (with_calendars(stack.enter_context(contextlib.closing(create_user(cluster, server)))) for server in ("backenda", "backendb"))
         path = ann.add(meeting(f"{ann.name}@backendb", f"{bob.name}@backendb"))

@@ -21,6 +21,8 @@ def site():
     with open(cluster.users, "a") as f:
         f.writelines(scram_line(name, PASSWORD) for name in NAMES)
     cluster.start()
+    for domain in "a.example", "b.example":
+        administer(cluster, "domain", "create", domain)
     for name, server in NAMES.items():
         cluster.admin(f"CREATE user/{name} {server}")
     cluster.ann, cluster.bob, cluster.stranger = clients = [Client(cluster.front, name) for name in NAMES]

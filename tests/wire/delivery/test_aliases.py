@@ -21,7 +21,10 @@ def start_cluster():
     values = {**NAMING, "defaultacl": "anyone l", "sendmail": program.path, "lmtp_fuzzy_mailbox_match": "yes"}
     m = AliasSite([*USERS, "gus"], {"backenda": ["backenda1"], "backendb": ["backendb1"]}, values, sieve=True)
     m.mta = program
-    return m.open(USERS, lmtp_max_recipients=5, lmtp_fuzzy_mailbox_match="yes", **NAMING)
+    m.open(USERS, lmtp_max_recipients=5, lmtp_fuzzy_mailbox_match="yes", **NAMING)
+    for domain in "wide.test", "loop.test", "deep.test", "race.test":
+        m.roost("domain", "create", domain)
+    return m
 
 
 def begin_mail(daemon):

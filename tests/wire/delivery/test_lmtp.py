@@ -40,7 +40,7 @@ def test_capabilities(backend):
 
 def test_answers_per_recipient(backend, l):  # noqa: E741
     before = count(backend, "fred"), count(backend, "bob")
-    answers = deliver(l, ["fred", "nobody", "bob@anything.example"], MESSAGE)
+    answers = deliver(l, ["fred", "nobody", "bob@example.org"], MESSAGE)
     assert [a[0] for a in answers] == [250, 550, 250]
     assert re.match(r"2\.\d\.\d ", answers[0][1][0]) and answers[1][1][0].startswith("5.1.1 ")
     assert (count(backend, "fred"), count(backend, "bob")) == (before[0] + 1, before[1] + 1)

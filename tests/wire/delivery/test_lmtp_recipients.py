@@ -5,7 +5,7 @@ import smtplib
 import pytest
 
 from imap_commands import ok
-from roost import Murder
+from roost import Murder, wait_for
 
 MESSAGE = b"Subject: x\r\n\r\nx\r\n"
 KEYS = {"lmtp_fuzzy_mailbox_match": "yes"}
@@ -73,7 +73,7 @@ def test_the_closest_folder_gets_the_mail(site, lmtp):
 def test_the_closest_folder_may_be_on_another_server(site):
     with smtplib.LMTP("127.0.0.1", site.frontends[0].lmtp) as c:
         c.sendmail("a@example.org", ["fred+fAR/away"], MESSAGE)
-    assert count(site, "user/fred/Far") == 1
+    assert wait_for(lambda: count(site, "user/fred/Far"), "the outbox has filed it") == 1
 
 
 def test_addresses_and_scripts_reach_folders_with_wildcards_in_their_names(site):

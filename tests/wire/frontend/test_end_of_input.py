@@ -4,7 +4,7 @@ import socket
 
 import pytest
 
-from roost import PASSWORD, Murder
+from roost import Murder
 
 
 def start_cluster():
@@ -18,7 +18,7 @@ def start_cluster():
 @pytest.mark.parametrize("last", ["", "z SELECT {20+}\r\nincomplete", "z IDLE\r\n"], ids=["nothing", "incomplete", "idle"])
 def test_imap_commands_before_the_end_are_answered(murder, at, last):
     c = murder.raw((murder.first if at == "backend" else murder.frontends[0]).imap)
-    commands = [f"LOGIN fred {PASSWORD}", "CREATE early", *["APPEND early {9+}\r\nTo: x\r\n\r\n"] * 3, "SELECT early", "FETCH 1:* BODY[]", "CLOSE",
+    commands = [c.login_command("fred"), "CREATE early", *["APPEND early {9+}\r\nTo: x\r\n\r\n"] * 3, "SELECT early", "FETCH 1:* BODY[]", "CLOSE",
                 "DELETE early"]
     c.send("".join(f"t{n} {command}\r\n" for n, command in enumerate(commands)) + last)
     c.s.shutdown(socket.SHUT_WR)

@@ -156,7 +156,8 @@ def test_notifications_are_limited_and_sent_once(jmap_cluster, user, other):
 
 @pytest.fixture
 def domains():
-    cluster = JmapCluster({"backenda": ["backenda1"]}, virtdomains="userid", defaultdomain="example.org")
+    """It accepts a name that an address must quote."""
+    cluster = JmapCluster({"backenda": ["backenda1"]}, {"strict_accounts": None}, virtdomains="userid", defaultdomain="example.org")
     with open(cluster.users, "a") as f:
         f.write(scram_line("ann@a.example", PASSWORD))
     yield cluster.start()

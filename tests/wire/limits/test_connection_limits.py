@@ -9,15 +9,18 @@ import select
 import pytest
 
 from receiving import Receiving
-from roost import PASSWORD, Raw, free_port, http, reload, wait_for
+from roost import OPEN_BACKENDS, PASSWORD, Raw, free_port, http, metric, reload, wait_for
 from watched import WatchedMurder, get, problems
 
 BALANCER = "127.0.0.77"
 GREETINGS = {"imap": "* OK", "pop3": "+OK", "sieve": '"IMPLEMENTATION"'}
+# The limits concern users' own logins, which the backends of a new site refuse.
+at_each_role = pytest.mark.parametrize("murder, role", [(None, "frontend"), (OPEN_BACKENDS, "backend")], indirect=["murder"], scope="module",
+                                       ids=["frontend", "backend"])
 
 
-def start_cluster():
-    cluster = WatchedMurder(["backenda"], 0, sieve=True)
+def start_cluster(rules=None):
+    cluster = WatchedMurder(["backenda"], 0, sieve=True, rules=rules)
     backend, cluster.imaps = cluster.pair()[0], free_port()
     assert cluster.imap("admin", member=backend).create("user/fred")[0] == "OK"
     front = cluster.add_frontend({"tls_server_cert": cluster.dir + "/tls.pem", "tls_server_key": cluster.dir + "/tls.pem",
@@ -59,10 +62,10 @@ def log_in(c, service, user="fred", acts_as=""):
 
 
 def refusals(daemon, limit):
-    return int(re.search(rf'roost_connections_refused_total{{limit="{limit}"}} (\d+)', get(daemon, "/metrics")[1])[1])
+    return metric(daemon, f'roost_connections_refused_total{{limit="{limit}"}}')
 
 
-@pytest.mark.parametrize("role", ["frontend", "backend"])
+@at_each_role
 def test_an_address_is_limited_until_it_logs_in(m, role):
     daemon = m.roles[role]
     before = refusals(daemon, "max_connections_per_address")
@@ -100,7 +103,7 @@ def test_frontends_and_proxies_are_exempt(m):
         assert all(connect("imap", "127.0.0.5").line().startswith("* OK") for _ in range(3))
 
 
-@pytest.mark.parametrize("role", ["frontend", "backend"])
+@at_each_role
 def test_a_user_is_limited_across_protocols(m, role):
     daemon = m.roles[role]
     with configured(daemon, max_connections_per_user=3) as connect:
@@ -164,7 +167,7 @@ def keep_talking(talkers):
     return received
 
 
-@pytest.mark.parametrize("role", ["frontend", "backend"])
+@at_each_role
 def test_commands_do_not_renew_the_deadline(m, role):
     daemon = m.roles[role]
     commands = {"imap": "a NOOP\r\n", "pop3": "CAPA\r\n", "sieve": "NOOP\r\n", "lmtp": "RSET\r\n"}
@@ -181,7 +184,7 @@ def test_commands_do_not_renew_the_deadline(m, role):
         received = keep_talking(talkers)
         for service, c in strangers.items():
             assert f"{service}_login_timeout_s".encode() in received[c].splitlines()[-1]
-        assert f"roost_login_timeouts_total {len(talkers)}\n" in get(daemon, "/metrics")[1]
+        assert metric(daemon, "roost_login_timeouts_total") == len(talkers)
         assert user.cmd("NOOP")[1].startswith("OK")
         local_mta.send("NOOP\r\n")
         assert [local_mta.reply()[0] for _ in range(2)] == [220, 250]

@@ -103,14 +103,14 @@ def test_usage_follows_a_user_to_another_server_and_back(m):
 
 def test_the_policies_for_senders(m):
     (name, _), (other, _) = new_user(m), new_user(m)
-    own = f"{name}@example.com"
-    rows = [("own", f"{name}+x@example.com", True), ("own", "alias@example.com", False), ("own", f"{name}@example.net", False),
-            ("any", f"{other}@example.com", True)]
+    own = f"{name}@example.org"
+    rows = [("own", f"{name}+x@example.org", True), ("own", "alias@example.org", False), ("own", f"{name}@example.net", False),
+            ("any", f"{other}@example.org", True)]
     for i, (policy, sender, is_allowed) in enumerate(rows):
         reload(m.first, sieve_senders=policy)
         install(m.first.sieve, name, f'require "vacation"; vacation :from "{sender}" "away";')
-        assert deliver(m, name, f"asks{i}@example.org") == 250
-        assert f"From: {sender if is_allowed else own}\r\n".encode() in sent_to(m, f"asks{i}@example.org").text
+        assert deliver(m, name, f"asks{i}@example.com") == 250
+        assert f"From: {sender if is_allowed else own}\r\n".encode() in sent_to(m, f"asks{i}@example.com").text
 
 
 def test_refusals_name_their_limits(m):

@@ -16,7 +16,7 @@ from imap_urls import generate, rump, urlfetch
 from issuer import Authority
 from managesieve import ManageSieve
 from partitioned import metric
-from roost import PASSWORD, Murder, Raw, wait_for
+from roost import PASSWORD, Murder, Raw, plain_response, wait_for
 
 KB, MB = 1 << 10, 1 << 20
 # A user's share is smaller than the largest message. With one loop, a NOOP shows that the other connections have had their turn.
@@ -67,11 +67,11 @@ class Subject:
     def connect(self, protocol="imap"):
         """A connection of which the system buffers little, so that unread answers stay in the daemon."""
         c = Raw.__new__(Raw)
-        c.s, c.tags = socket.socket(), 0
+        c.s, c.port, c.tags = socket.socket(), getattr(self.daemon, protocol), 0
         c.s.settimeout(60)
         c.s.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 16 * KB)
         c.s.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1400)
-        c.s.connect(("127.0.0.1", getattr(self.daemon, protocol)))
+        c.s.connect(("127.0.0.1", c.port))
         c.f = c.s.makefile("rb")
         self.clients.append(c)
         return c
@@ -80,6 +80,13 @@ class Subject:
         c = self.connect().login(user)
         if box:
             ok(c.cmd(f"SELECT {box}"))
+        return c
+
+    def pop3(self):
+        """Logged in as Fred; at a backend, as a frontend does that."""
+        c = self.connect("pop3")
+        c.send(f"AUTH PLAIN {plain_response('fred', 'fred' if self.is_frontend else 'frontend')}\r\n")
+        assert c.line().startswith("+OK") and c.line().startswith("+OK")
         return c
 
     def lmtp(self, user="bob"):
@@ -182,8 +189,8 @@ def test_a_long_response_waits_in_pieces(subject):
 
 
 def test_a_pop3_message_waits_in_pieces(subject):
-    c = subject.connect("pop3")
-    c.send(f"USER fred\r\nPASS {PASSWORD}\r\nRETR 1\r\nQUIT\r\n")
+    c = subject.pop3()
+    c.send("RETR 1\r\nQUIT\r\n")
     assert subject.await_full() < OUTPUT_MAX
     assert c.f.read().endswith(LARGE + b".\r\n+OK bye\r\n")
 
@@ -348,16 +355,17 @@ def test_half_received_deliveries_do_not_block_each_other(subject):
         assert c.reply()[0] == 250
 
 
-@pytest.mark.parametrize("protocol,start,command,answer", [
-    ("pop3", [b"USER fred", b"PASS " + PASSWORD.encode()], b"TOP 1 0\r\n", b"\nSubject: large"),
-    ("lmtp", [b"LHLO test"], b"MAIL FROM:<>\r\nRCPT TO:<bob>\r\nRSET\r\n", b"\n250 2.1.5"),
+@pytest.mark.parametrize("protocol,command,answer", [
+    ("pop3", b"TOP 1 0\r\n", b"\nSubject: large"),
+    ("lmtp", b"MAIL FROM:<>\r\nRCPT TO:<bob>\r\nRSET\r\n", b"\n250 2.1.5"),
 ], ids=["pop3", "lmtp"])
-def test_commands_that_take_many_turns_are_answered_after_the_end_of_input(subject, protocol, start, command, answer):
-    c = subject.connect(protocol)
-    c.line()
-    for line in start:
-        c.send(line + b"\r\n")
-        c.line()
+def test_commands_that_take_many_turns_are_answered_after_the_end_of_input(subject, protocol, command, answer):
+    if protocol == "pop3":
+        c = subject.pop3()
+    else:
+        c = subject.connect(protocol)
+        c.send("LHLO test\r\n")
+        assert [c.reply()[0] for _ in range(2)] == [220, 250]
     c.send(command * 600)
     c.s.shutdown(socket.SHUT_WR)
     assert c.f.read().count(answer) == 600

@@ -155,18 +155,18 @@ def test_returned_mail_is_stored_and_fills_the_quota(m):
 
 def test_scripts_do_not_send_as_another_user(m):
     name, c = new_user(m)
-    own = f"From: {name}@example.com"
-    for i, (sender, field) in enumerate([("Chief+x@example.com", own), (r'\"chief\"@example.com', own),
-                                         ("alias@example.com", "From: alias@example.com"),
-                                         ("chief@example.com <me@example.com>", "From: <me@example.com>")]):
+    own = f"From: {name}@example.org"
+    for i, (sender, field) in enumerate([("Chief+x@example.org", own), (r'\"chief\"@example.org', own),
+                                         ("alias@example.org", "From: alias@example.org"),
+                                         ("chief@example.org <me@example.org>", "From: <me@example.org>")]):
         install(m.first.sieve, name, REQUIRE + f'vacation :from "{sender}" "away";')
-        assert deliver(m, name, f"asks{i}@example.org") == 250
-        assert field.encode() + b"\r\n" in sent_to(m, f"asks{i}@example.org").text
-    install(m.first.sieve, name, REQUIRE + 'addheader "Sender" "chief@example.com"; redirect "edited@example.net";')
+        assert deliver(m, name, f"asks{i}@example.com") == 250
+        assert field.encode() + b"\r\n" in sent_to(m, f"asks{i}@example.com").text
+    install(m.first.sieve, name, REQUIRE + 'addheader "Sender" "chief@example.org"; redirect "edited@example.net";')
     assert (deliver(m, name), count(c)) == (250, 5)
-    (m.senders / name).write_text("chief@example.com\n")
+    (m.senders / name).write_text("chief@example.org\n")
     assert (deliver(m, name), count(c)) == (250, 5)
-    assert b"Sender: chief@example.com" in sent_to(m, "edited@example.net").text
+    assert b"Sender: chief@example.org" in sent_to(m, "edited@example.net").text
 
 
 def test_the_status_has_only_the_code_of_a_reply(m):
@@ -191,7 +191,7 @@ def test_a_script_waits_for_its_users_groups(tmp_path):
         assert (count(c, "team"), count(c, "user/bob")) == (1, 0)
         ldap.stop()
         with contextlib.closing(Lmtp(f"127.0.0.1:{m.first.lmtp}")) as lmtp:
-            replies = lmtp.deliver("far@example.org", ["cleo+junk", "cleo"], b"Message-ID: <both@x>\r\n\r\n")
+            replies = lmtp.deliver("far@example.com", ["cleo+junk", "cleo"], b"Message-ID: <both@x>\r\n\r\n")
         assert ([code for code, _ in replies], count(c, "user/cleo")) == ([451, 451], 0)
     finally:
         m.stop()

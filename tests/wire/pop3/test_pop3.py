@@ -16,7 +16,7 @@ import pytest
 import damage
 from certificates import certificate
 from pop3 import Pop3
-from roost import PASSWORD, Murder, free_port, http, processor_time, send_signal, wait_for
+from roost import OPEN_BACKENDS, PASSWORD, Murder, free_port, http, processor_time, send_signal, wait_for
 
 pytestmark = pytest.mark.threads
 
@@ -26,21 +26,25 @@ MESSAGES = [b"Subject: one\r\n\r\nfirst\r\n", b"Subject: two\r\n\r\n.\r\n..\r\n.
 BIG = b"Subject: big\r\n\r\n" + b"".join(b".line %07d %s\r\n" % (i, b"x" * 60) for i in range(12000))
 
 
-def start_cluster():
-    m = Murder(users=["fred", "bob", "nobox"], limits=LIMITS)
+@pytest.fixture(scope="module", params=["backend", "frontend"])
+def murder(request):
+    """Users log in at the port .pop3. A backend admits them only without the rules of a new site."""
+    is_direct = request.param == "backend"
+    m = Murder(users=["fred", "bob", "nobox"], limits=LIMITS, rules=OPEN_BACKENDS if is_direct else None)
     cert, key = certificate(m.dir)
     tls = {"tls_server_cert": cert, "tls_server_key": key, "tls_client_ca_file": cert}
     m.first.values.update(tls)
     m.start()
-    m.add_frontend({**LIMITS, **tls})
+    m.pop3 = m.first.pop3 if is_direct else m.add_frontend({**LIMITS, **tls, "sasl_mech_list": "PLAIN LOGIN SCRAM-SHA-256"}).pop3
     for u in ("fred", "bob"):
         m.create_user(u)
-    return m
+    yield m
+    m.stop()
 
 
-@pytest.fixture(params=["backend", "frontend"])
-def port(request, murder):
-    return murder.first.pop3 if request.param == "backend" else murder.frontends[0].pop3
+@pytest.fixture
+def port(murder):
+    return murder.pop3
 
 
 @pytest.fixture
@@ -457,7 +461,7 @@ def test_a_login_waits_for_a_master():
 
 
 def test_over_tls_from_the_first_octet():
-    m = Murder(users=["fred"])
+    m = Murder(users=["fred"], rules=OPEN_BACKENDS)
     cert, key = certificate(m.dir)
     tls = {"tls_server_cert": cert, "tls_server_key": key, "tls_client_ca_file": cert}
     ports = [free_port(), free_port()]

@@ -1,12 +1,13 @@
 """XRESUME and XMARK, with which a frontend goes on with a POP3 session at another master (docs/internals/formats.md)."""
 import pytest
 
+from fixtures import with_rules
 from pop3 import Pop3
-from roost import Murder
+from roost import OPEN_BACKENDS, Murder
 
 
-def start_cluster():
-    m = Murder(users=["fred", "bob"], limits={"pop3_max_messages": "5"}).start()
+def start_cluster(rules=None):
+    m = Murder(users=["fred", "bob"], limits={"pop3_max_messages": "5"}, rules=rules).start()
     m.add_frontend()
     for u in ("fred", "bob"):
         m.create_user(u)
@@ -86,6 +87,7 @@ def test_tickets_that_are_wrong(murder, uids):
     p.ok("STAT")
 
 
+@with_rules(OPEN_BACKENDS)
 def test_only_frontends_may(murder, uids):
     for port in murder.first.pop3, murder.frontends[0].pop3:
         p = Pop3(port)

@@ -25,8 +25,8 @@ numbers = itertools.count()
 def start():
     smtp = mta.Smtp()
     m = Murder(users=USERS, backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, partitions=["two"], sieve=True,
-               limits={"smtp_backend": "host", "smtp_host": smtp.address, "defaultdomain": "example.com", "sieve_max_sent_per_hour": 3,
-                       "metadata_server": "backenda", "proxy_authname": "frontend", "proxy_password": PASSWORD}).start()
+               limits={"smtp_backend": "host", "smtp_host": smtp.address, "sieve_max_sent_per_hour": 3,
+                       "metadata_server": "backenda"}).start()
     front = m.add_frontend()
     yield types.SimpleNamespace(m=m, front=front, smtp=smtp, names=iter(USERS), admin=m.raw(front.imap).login("admin"))
     m.stop()
@@ -40,7 +40,7 @@ def ok(c, command):
 
 
 def message(subject="hello"):
-    text = f"From: ann@example.org\r\nSubject: {subject}\r\nMessage-ID: <{next(numbers)}@x>\r\n\r\ntext\r\n"
+    text = f"From: ann@example.com\r\nSubject: {subject}\r\nMessage-ID: <{next(numbers)}@x>\r\n\r\ntext\r\n"
     return f"{{{len(text)}+}}\r\n{text}"
 
 
@@ -118,7 +118,7 @@ def test_each_command_has_its_cause(world):
     wanted = [("APPEND", "")] * 3 + [("COPY", ""), ("COPY", ""), ("APPEND", ""), ("FLAG", r"\Flagged work"), ("FLAG", r"\Seen"), ("FLAG", r"\Flagged \Draft")]
     events = u.events()
     assert [(e[0], e[2]) for e in events] == wanted
-    assert {e[1:2] + e[3:] for e in events} == {("Box", u.name, f"{u.name}@example.com", "MS", "post")}
+    assert {e[1:2] + e[3:] for e in events} == {("Box", u.name, f"{u.name}@example.org", "MS", "post")}
     assert "X-Event" not in u.fetch("Box", "BODY.PEEK[]")
 
 
@@ -156,12 +156,12 @@ def test_a_script_does_not_trigger_itself(world):
 
 
 def test_mail_goes_out_from_the_owner_within_the_hourly_limit(world):
-    u = User(world, 'if header :is "subject" "note" { notify "mailto:pager@example.org"; } else { redirect "away@example.org"; }')
+    u = User(world, 'if header :is "subject" "note" { notify "mailto:pager@example.com"; } else { redirect "away@example.com"; }')
     u.ok(f"APPEND Box {message('note')} {message()} {message()} {message()}")
     assert "sieve_max_sent_per_hour" in u.failure()
     mails = wait_for(lambda: len(world.smtp.mails()) == 3 and world.smtp.mails(), "three mails are sent")
-    assert sorted(mail.recipients[0] for mail in mails) == ["away@example.org", "away@example.org", "pager@example.org"]
-    assert {mail.sender for mail in mails if mail.recipients == ["away@example.org"]} == {f"{u.name}@example.com"}
+    assert sorted(mail.recipients[0] for mail in mails) == ["away@example.com", "away@example.com", "pager@example.com"]
+    assert {mail.sender for mail in mails if mail.recipients == ["away@example.com"]} == {f"{u.name}@example.org"}
     settle(world)
     assert u.flags() == ["", r"\Deleted", r"\Deleted", ""]
 
@@ -201,7 +201,7 @@ def test_a_message_that_is_expunged_at_once_is_still_filtered(world):
 def test_deliveries_and_administrators_cause_no_event(world):
     u = User(world, RECORD)
     u.ok(f'SETMETADATA INBOX ({ENTRY} "events")')
-    assert Lmtp(f"127.0.0.1:{world.front.lmtp}").deliver("ann@example.org", [u.name], b"Subject: x\r\n\r\ntext\r\n")[0][0] == 250
+    assert Lmtp(f"127.0.0.1:{world.front.lmtp}").deliver("ann@example.com", [u.name], b"Subject: x\r\n\r\ntext\r\n")[0][0] == 250
     ok(world.admin, f"APPEND user/{u.name}/Box {message()}")
     importer = imaplib.IMAP4("127.0.0.1", world.m.first.imap)
     importer.authenticate("PLAIN", lambda _: f"{u.name}\0admin\0{PASSWORD}".encode())
@@ -245,7 +245,7 @@ def test_the_servers_entry_applies_where_a_mailbox_has_none(world):
 
 def test_a_shared_folder_runs_a_global_script_with_the_rights_of_anyone(world):
     u = User(world)
-    store_script(world, "admin", REQUIRE + 'if header :is "subject" "private" { fileinto "Shared Folders/closed"; } redirect :copy "desk@example.org";'
+    store_script(world, "admin", REQUIRE + 'if header :is "subject" "private" { fileinto "Shared Folders/closed"; } redirect :copy "desk@example.com";'
                  'fileinto :copy "Shared Folders/open"; addflag "done";', "desk")
     for command in *(f"CREATE {name} backenda" for name in ("desk", "open", "closed")), f"SETACL desk {u.name} lrswia", "SETACL open anyone lrp", \
             f"SETACL closed {u.name} lri", f'SETMETADATA desk ({ENTRY} "desk")':
@@ -254,8 +254,8 @@ def test_a_shared_folder_runs_a_global_script_with_the_rights_of_anyone(world):
     u.ok(f'APPEND "Shared Folders/desk" {message()} {message("private")}')
     settle(world)
     assert [u.flags(f'"Shared Folders/{name}"') for name in ("desk", "open", "closed")] == [["done", ""], [""], []]
-    mail = wait_for(lambda: [mail for mail in world.smtp.mails() if mail.recipients == ["desk@example.org"]], "it is redirected")[0]
-    assert mail.sender == "+desk@example.com"
+    mail = wait_for(lambda: [mail for mail in world.smtp.mails() if mail.recipients == ["desk@example.com"]], "it is redirected")[0]
+    assert mail.sender == "+desk@example.org"
 
 
 def test_scripts_that_metadata_names_are_listed_if_they_cannot_run(world):
@@ -280,7 +280,7 @@ def test_scripts_that_metadata_names_are_listed_if_they_cannot_run(world):
 
 
 def test_a_failed_redirect_returns_only_a_message_that_was_not_kept(world):
-    u = User(world, 'redirect "never@example.org"; if header :is "subject" "kept" { keep; }')
+    u = User(world, 'redirect "never@example.com"; if header :is "subject" "kept" { keep; }')
     u.ok(f"APPEND Box {message('kept')} {message('gone')}")
     wait_for(lambda: len(re.findall(rf"outbox.job.failed .*user={u.name} ", world.m.first.text())) == 2 and u.flags("INBOX"), "both fail")
     assert re.findall(r"Subject: (\w+)", u.fetch("INBOX", "BODY.PEEK[]")) == ["gone"]

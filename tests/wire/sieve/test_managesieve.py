@@ -12,7 +12,7 @@ import pytest
 from issuer import Authority
 from login import Client, b64, plain
 from managesieve import ManageSieve, install, literal
-from roost import PASSWORD, Murder, wait_for
+from roost import OPEN_BACKENDS, PASSWORD, Murder, wait_for
 
 pytestmark = pytest.mark.smoke
 
@@ -20,23 +20,38 @@ USERS = [f"u{i}" for i in range(24)]
 unused = iter(USERS)
 
 
-@pytest.fixture(scope="module")
-def site():
-    m = Murder(users=[*USERS, "homeless"], sieve=True)
+def running_site(rules=None):
+    m = Murder(users=[*USERS, "homeless"], sieve=True, rules=rules)
     ca = Authority()
     cert, key, _ = ca.issue(m.dir, "server", ["server"], addresses=["127.0.0.1"], client=False)
     m.tls = ssl.create_default_context(cafile=ca.write(os.path.join(m.dir, "ca.pem")))
     values = {"autocreate": "yes", "tls_server_cert": cert, "tls_server_key": key, "login_max_failures": 3, "login_delay_max_ms": 10}
     m.first.values.update(values, sieve_maxscripts=3, sieve_maxscriptsize=300, autocreate_users=" ".join(USERS))
-    m.start().add_frontend(values)
+    m.start().add_frontend({**values, "sasl_mech_list": "PLAIN LOGIN SCRAM-SHA-256 SCRAM-SHA-256-PLUS"})
     install(m.first.sieve, "admin", "keep;")
     yield m
     m.stop()
 
 
+@pytest.fixture(scope="module")
+def site():
+    yield from running_site()
+
+
+@pytest.fixture(scope="module")
+def open_site():
+    """Its backend admits users."""
+    yield from running_site(OPEN_BACKENDS)
+
+
 @pytest.fixture(params=["backend", "frontend"])
-def port(request, site):
-    return (site.first if request.param == "backend" else site.frontends[0]).sieve
+def cluster(request):
+    return request.getfixturevalue("open_site" if request.param == "backend" else "site")
+
+
+@pytest.fixture
+def port(cluster):
+    return (cluster.frontends[0] if cluster.is_restricted else cluster.first).sieve
 
 
 @pytest.fixture
@@ -100,11 +115,11 @@ def test_who_may_have_whose_scripts(port, user):
     assert c.names() == [] and ManageSieve(port, user).names() == ['"his"']
 
 
-def test_kmail_after_starttls(site, port, user):
+def test_kmail_after_starttls(cluster, port, user):
     c = ManageSieve(port)
     assert '"STARTTLS"' in c.capabilities
     c.ok("STARTTLS\r\nLOGOUT")  # what is sent behind it in the clear does not count
-    c.s = site.tls.wrap_socket(c.s, server_hostname="127.0.0.1")
+    c.s = cluster.tls.wrap_socket(c.s, server_hostname="127.0.0.1")
     c.f = c.s.makefile("rb")
     offered = "".join(c.answer()[0])
     assert "SCRAM-SHA-256-PLUS" in offered and "STARTTLS" not in offered
@@ -127,7 +142,7 @@ def test_thunderbird(site, user):
 
 def test_a_backend_ends_scram_in_its_ok():
     """As Cyrus's frontends expect. Roost's use SCRAM where PLAIN is not offered."""
-    m = Murder(sieve=True).start()
+    m = Murder(sieve=True, rules=OPEN_BACKENDS).start()
     m.create_user("fred")
     m.first.values["sasl_mech_list"] = "SCRAM-SHA-256"
     m.first.write()
@@ -142,6 +157,7 @@ def test_a_backend_ends_scram_in_its_ok():
 
 
 def test_two_sessions_at_once(site, user):
+    site.create_user(user)
     one, two = ManageSieve(site.first.sieve, user), ManageSieve(site.first.sieve, user)
 
     def race(first, second):
@@ -158,6 +174,7 @@ def test_two_sessions_at_once(site, user):
 
 
 def test_scripts_count_in_the_quota_and_are_no_metadata(site, user):
+    site.create_user(user)
     c, imap, admin = ManageSieve(site.first.sieve, user), site.raw().login(user), site.raw().login("admin")
     c.put("a", of_size(4096), activate=True)
     admin.cmd(f"SETQUOTA user/{user} (STORAGE 5)")

@@ -23,7 +23,7 @@ numbers = itertools.count()
 @pytest.fixture(name="world", scope="module")
 def start(tmp_path_factory):
     smtp, friends = mta.Smtp(), tmp_path_factory.mktemp("lists") / "friends"
-    friends.write_text("ann@example.org\n")
+    friends.write_text("ann@example.com\n")
     m = Murder(users=USERS, backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, partitions=["two"], sieve=True,
                limits={"smtp_backend": "host", "smtp_host": smtp.address, "duplicatesuppression": "yes", "sieve_list-friends": f"tag:example.org,2026:friends {friends}"}).start()
     front = m.add_frontend()
@@ -40,8 +40,8 @@ def ok(c, command):
 
 def deliver(world, *to, header="", body="text", message_id=None):
     c = Lmtp(f"127.0.0.1:{world.front.lmtp}")
-    text = f"From: ann@example.org\r\nTo: {to[0]}@example.com\r\nSubject: hello\r\nMessage-ID: <{message_id or next(numbers)}@x>\r\n{header}\r\n{body}\r\n"
-    answers = c.deliver("ann@example.org", [f"{name}@example.com" for name in to], text.encode())
+    text = f"From: ann@example.com\r\nTo: {to[0]}@example.org\r\nSubject: hello\r\nMessage-ID: <{message_id or next(numbers)}@x>\r\n{header}\r\n{body}\r\n"
+    answers = c.deliver("ann@example.com", [f"{name}@example.org" for name in to], text.encode())
     c.close()
     return answers
 
@@ -82,7 +82,7 @@ def test_several_folders_get_their_flags(world):
 
 
 @pytest.mark.parametrize("script, reason", [
-    ('fileinto "A"; fileinto "Missing"; redirect "never@example.org";', "Missing"), ('fileinto "A"; include "missing";', "missing"),
+    ('fileinto "A"; fileinto "Missing"; redirect "never@example.com";', "Missing"), ('fileinto "A"; include "missing";', "missing"),
     ('fileinto ".outbox";', "outbox"), ('fileinto :create "Shared Folders/mine";', "mine"), ('fileinto "A"; set "to" "SELF"; redirect "${to}@";', "line 3"),
     ('fileinto "A"; fileinto "Full";', "quota")])
 def test_a_script_that_fails_does_nothing_but_keep(world, script, reason):
@@ -179,10 +179,10 @@ def test_one_reply_with_its_copy_for_a_user_who_is_named_twice(world):
     u = User(world, 'vacation :fcc "Sent" :subject "away" "Back in May.";', "Sent", "A")
     ok(u.imap, "SETACL A anyone p")
     assert [code for code, _ in deliver(world, u.name, u.name + "+A")] == [250, 250]
-    u.gets().install('redirect "last@example.org";')
+    u.gets().install('redirect "last@example.com";')
     u.gets()
     wait_for(lambda: len(world.smtp.mails()) >= 2 and u.flags("Sent"), "all is sent")
-    assert sorted((m.sender, *m.recipients) for m in world.smtp.mails()) == [("<>", "ann@example.org"), ("ann@example.org", "last@example.org")]
+    assert sorted((m.sender, *m.recipients) for m in world.smtp.mails()) == [("<>", "ann@example.com"), ("ann@example.com", "last@example.com")]
     assert u.fetch("Sent").count("Back in May.") == 1 and (len(u.flags()), len(u.flags("A"))) == (2, 1)
 
 
@@ -209,7 +209,7 @@ def test_what_scripts_ask_of_the_server(world):
     install(world.front.sieve, "admin", REQUIRE + 'fileinto :create "Global";', "site")
     u.install('log "two\r\nlines";', "part")
     u.install("""include "part"; include :global "site";
-        if allof (metadata "INBOX" "/private/Comment" "away", servermetadata "/private/comment" "mine", environment "domain" "example.com",
+        if allof (metadata "INBOX" "/private/Comment" "away", servermetadata "/private/comment" "mine", environment "domain" "example.org",
                   address :list "from" "tag:example.org,2026:friends", body :contains "needle") { keep; }""")
     u.gets(header="X-Many: 1\r\n" * 10000, body=("hay " * 19 + "\r\n") * 20000 + "needle")
     assert (u.flags(), u.flags("Global")) == ([""], [""]) and "lines" in u.logged("sieve.script.logged")
@@ -235,14 +235,14 @@ def test_roost_sieve_lists(world, tmp_path):
 @pytest.mark.smoke
 def test_roost_sieve_checks_and_runs(tmp_path):
     script, part, message = tmp_path / "main.sieve", tmp_path / "part.sieve", tmp_path / "message"
-    script.write_text(REQUIRE + 'if envelope "from" "ann@example.org" { include "part"; }')
-    message.write_text("From ann Thu Dec 24 2026\nFrom: Ann <ann@example.org>\n\ntext\n")
-    assert sieve("run", script, message, "--from", "bob@example.org") == (0, "keep\n")
+    script.write_text(REQUIRE + 'if envelope "from" "ann@example.com" { include "part"; }')
+    message.write_text("From ann Thu Dec 24 2026\nFrom: Ann <ann@example.com>\n\ntext\n")
+    assert sieve("run", script, message, "--from", "bob@example.com") == (0, "keep\n")
     assert "$SieveFailed" in sieve("run", script, message)[1]
     part.write_text('keep;\nfileinto "Ann";')
     status, said = sieve("check", part, script)
     assert status == 1 and f"{part}: line 2" in said and f"{script}: valid" in said
     part.write_text(REQUIRE + 'if not address :list "from" ":addrbook:default" { fileinto "Ann"; }')
     assert sieve("run", script, message) == (0, 'fileinto "Ann"\n')
-    message.write_text("From: ann@example.org\n", encoding="utf-16")
+    message.write_text("From: ann@example.com\n", encoding="utf-16")
     assert "UTF-16" in sieve("run", script, message)[1] and sieve("run", script)[0] == 2

@@ -50,6 +50,6 @@ def test_the_message_is_stored_once_with_the_last_flags(m, script, mailbox, expe
     install(m.front.sieve, name, REQUIRE + script)
     text = "Content-Type: text/plain; charset=utf-8\r\n\r\n" + "Größe und Farbe nach Wahl.\r\n" * 3000
     with contextlib.closing(Lmtp(f"127.0.0.1:{m.front.lmtp}")) as lmtp:
-        assert lmtp.deliver("ann@example.org", [f"{name}@example.com"], text.encode())[0][0] == 250
+        assert lmtp.deliver("ann@example.com", [f"{name}@example.org"], text.encode())[0][0] == 250
     assert wait_for(lambda: flags(c, mailbox), "the message") == [expected]
     assert mailbox == "INBOX" or not flags(c, "INBOX")

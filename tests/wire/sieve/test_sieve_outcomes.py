@@ -57,12 +57,12 @@ def new_user(m, script, *folders):
     return name
 
 
-def deliver(m, *to, header="", body="text", mark=None, sender="ann@example.org"):
+def deliver(m, *to, header="", body="text", mark=None, sender="ann@example.com"):
     """The replies, and the mark by which the message is found."""
     mark = mark or f"mark-{next(numbers)}-"
-    text = f"{header}From: ann@example.org\r\nSubject: {mark}\r\nMessage-ID: <{mark}@example.org>\r\n\r\n{body}\r\n"
+    text = f"{header}From: ann@example.com\r\nSubject: {mark}\r\nMessage-ID: <{mark}@example.com>\r\n\r\n{body}\r\n"
     with contextlib.closing(Lmtp(f"127.0.0.1:{m.front.lmtp}")) as c:
-        return c.deliver(sender, [f"{name}@example.com" for name in to], text.encode()), mark
+        return c.deliver(sender, [f"{name}@example.org" for name in to], text.encode()), mark
 
 
 def accepted(m, *to, **how):
@@ -130,9 +130,9 @@ def test_a_user_cannot_use_up_the_operators_limits(m):
 
 def test_a_redirect_that_would_loop_leaves_the_other_actions(m):
     name = new_user(m, None, "A")
-    install(m.front.sieve, name, REQUIRE + f'redirect "far@example.net"; redirect "{name}@example.com"; fileinto "A";')
+    install(m.front.sieve, name, REQUIRE + f'redirect "far@example.net"; redirect "{name}@example.org"; fileinto "A";')
     assert recipients(m, accepted(m, name), 1) == ["far"]
-    accepted(m, name, header=f"X-Roost-Redirected-By: {name}@example.com\r\n")
+    accepted(m, name, header=f"X-Roost-Redirected-By: {name}@example.org\r\n")
     assert flags(m, name) == flags(m, name, "A") == ["", ""]
 
 
@@ -154,8 +154,8 @@ def test_a_reason_that_no_reply_can_carry_is_mailed(m, reason):
     [mail] = wait_for(lambda: [mail for mail in m.smtp.mails() if name.encode() + b"@" in mail.text], "the notice is sent")
     notice = email.message_from_bytes(mail.text, policy=email.policy.strict)
     text, report = notice.get_payload()
-    assert (mail.sender, mail.recipients, notice["From"]) == ("<>", ["ann@example.org"], f"{name}@example.com")
-    assert reason in text.get_content() and report.get_payload(0)["Original-Message-ID"] == f"<{mark}@example.org>"
+    assert (mail.sender, mail.recipients, notice["From"]) == ("<>", ["ann@example.com"], f"{name}@example.org")
+    assert reason in text.get_content() and report.get_payload(0)["Original-Message-ID"] == f"<{mark}@example.com>"
     assert not flags(m, name)
 
 
@@ -183,7 +183,7 @@ def test_only_identical_content_is_not_redirected_again(m):
     admin(m, f"XFER user/{name} backendb")
     accepted(m, name, mark="twice", body=large)
     accepted(m, name, mark="twice", body=large + "more")
-    accepted(m, name, mark="twice", body=large, header="Reply-To: eve@example.org\r\n")
+    accepted(m, name, mark="twice", body=large, header="Reply-To: eve@example.com\r\n")
     wait_for(lambda: sum(len(re.findall(f"redirect.suppressed .*user={name} ", d.text())) for d in m.members.values()) == 4, "the others are logged")
     assert recipients(m, "twice", 3) == ["home"] * 3
     assert recipients(m, accepted(m, name, name + "+a"), 1) == ["home"]

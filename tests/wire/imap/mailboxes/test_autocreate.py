@@ -4,8 +4,9 @@ import threading
 
 import pytest
 
+from fixtures import with_rules
 from imap_commands import no, ok, rows
-from roost import ROOST, Murder, Raw
+from roost import OPEN_BACKENDS, ROOST, Murder, Raw
 
 KEYS = {"autocreate": "yes", "autocreate_post": "yes", "autocreate_inbox_folders": "Drafts | Gesendet | Entwürfe/Alt | Mist|",
         "autocreate_subscribe_folders": "Drafts|Gesendet", "xlist-sent": "Gesendet", "xlist-junk": "Mist", "autocreate_quota": "1000"}
@@ -13,8 +14,8 @@ ALL = {"INBOX", "Drafts", "Gesendet", "Mist", "Entw&APw-rfe", "Entw&APw-rfe/Alt"
 USERS = ["fred", "bob", "ann", "cleo", "dora", "emil", "gus", "hans"]
 
 
-def start_cluster():
-    m = Murder(users=USERS, backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits=dict(KEYS)).start()
+def start_cluster(rules=None):
+    m = Murder(users=USERS, backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits=dict(KEYS), rules=rules).start()
     m.add_frontend({"autocreate": "yes", "autocreate_post": "yes"})
     m.add_frontend({"autocreate": "yes", "autocreate_post": "yes"})
     return m
@@ -64,6 +65,7 @@ def directory(m):
     return found
 
 
+@with_rules(OPEN_BACKENDS)
 def test_first_login_at_a_backend(murder):
     c = murder.raw().login("fred")
     check_all(c)
@@ -87,7 +89,8 @@ def test_first_login_through_a_frontend(murder):
 
 
 @pytest.mark.smoke
-@pytest.mark.parametrize("user,how", [("ann", "backend"), ("cleo", "frontends"), ("dora", "everywhere")])
+@pytest.mark.parametrize("murder,user,how", [(OPEN_BACKENDS, "ann", "backend"), (None, "cleo", "frontends"), (OPEN_BACKENDS, "dora", "everywhere")],
+                         indirect=["murder"], scope="module")
 def test_many_first_logins_at_once(murder, user, how):
     ports = {"backend": [murder.first.imap] * 8, "frontends": [f.imap for f in murder.frontends] * 4,
              "everywhere": [f.imap for f in murder.frontends] * 3 + [x.imap for x in murder.members.values()] * 2}[how]
@@ -113,7 +116,7 @@ def test_many_first_logins_at_once(murder, user, how):
 
 
 @pytest.mark.smoke
-@pytest.mark.parametrize("user,how", [("emil", "backend"), ("gus", "frontend")])
+@pytest.mark.parametrize("murder,user,how", [(OPEN_BACKENDS, "emil", "backend"), (None, "gus", "frontend")], indirect=["murder"], scope="module")
 def test_first_mail(murder, user, how):
     port = murder.first.lmtp if how == "backend" else murder.frontends[0].lmtp
     assert send(port, user, "nobody-of-that-name", user + "+Mist") == ["250", "550", "250", "250", "250"]
@@ -136,6 +139,7 @@ def test_not_for_administrators_and_daemons(murder):
 
 
 @pytest.mark.smoke
+@with_rules(OPEN_BACKENDS)
 def test_clients_may_not_ask_for_it(murder):
     for port in (murder.first.imap, murder.frontends[0].imap):
         c = Raw(port).login("hans")
@@ -144,7 +148,7 @@ def test_clients_may_not_ask_for_it(murder):
 
 
 def test_off_by_default_and_only_for_who_is_listed():
-    m = Murder(users=["fred", "bob"]).start()
+    m = Murder(users=["fred", "bob"], site=False).start()
     try:
         c = m.raw().login("fred")
         assert rows(c.cmd('LIST "" *')) == {}
@@ -152,7 +156,7 @@ def test_off_by_default_and_only_for_who_is_listed():
         assert send(m.first.lmtp, "fred") == ["550"]
     finally:
         m.stop()
-    m = Murder(users=["fred", "bob"], limits={"autocreate": "yes", "autocreate_users": "fred"}).start()
+    m = Murder(users=["fred", "bob"], limits={"autocreate": "yes", "autocreate_users": "fred"}, site=False).start()
     try:
         for user, want in (("fred", {"INBOX"}), ("bob", set())):
             c = m.raw().login(user)

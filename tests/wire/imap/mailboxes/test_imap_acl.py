@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from fixtures import with_rules
 from imap_commands import acl_of, no, ok
 from lmtp_commands import deliver, say
 from pop3 import Pop3
@@ -14,8 +15,8 @@ BOX = '"Other Users/fred/Box"'
 MISSING = '"Other Users/fred/Nowhere"'
 
 
-def start_cluster():
-    m = Murder(users=["fred", "bob", "ann"], limits={"delete_mode": "immediate", "log_level": "info"}).start()
+def start_cluster(rules=None):
+    m = Murder(users=["fred", "bob", "ann"], limits={"delete_mode": "immediate", "log_level": "info"}, rules=rules).start()
     m.add_frontend()
     for u in ("fred", "bob", "ann"):
         m.create_user(u)
@@ -260,6 +261,7 @@ def test_what_may_not_be_seen_is_not_there(at, command, rights):
 
 
 @pytest.mark.smoke
+@with_rules({"deleteright": None})
 def test_acl_commands_from_the_rfc(at):
     """Sections 2.1.1 and 3, with c for k, and d for x, t and e."""
     c = at("fred")
@@ -323,7 +325,7 @@ def test_owners_and_administrators(at):
     f, b, a = w.fred, w.bob, at("admin")
     ok(b.cmd(f'SETACL {BOX} fred ""'))
     ok(b.cmd(f"SETACL {BOX} -fred lrswipkxtean"))
-    assert ok(f.cmd("MYRIGHTS Box"))[0].endswith(" lkxancd"), "an owner never locks himself out"
+    assert ok(f.cmd("MYRIGHTS Box"))[0].endswith(" lkxcan"), "an owner never locks himself out"
     assert no(f.cmd("SELECT Box")[1])
     ok(f.cmd("DELETEACL Box -fred"))
     ok(f.cmd("SETACL Box fred lrswipkxtean"))
@@ -331,7 +333,7 @@ def test_owners_and_administrators(at):
     assert "NOPERM" in no(b.cmd(f"SETACL {BOX} bob +a")[1]), "he may do all, but not that"
     assert "NOPERM" in no(b.cmd(f"SETACL {BOX} fred -a")[1])
     ok(a.cmd("SETACL user/fred/Box bob lr"))
-    assert ok(a.cmd("MYRIGHTS user/fred/Box"))[0].endswith(" lrswipkxteancd")
+    assert ok(a.cmd("MYRIGHTS user/fred/Box"))[0].endswith(" lrswipkxtecdan")
     ok(a.cmd("SELECT user/fred/Box"))
     ok(a.cmd("UNSELECT"))
     # What is made below has the ACL of what is above.
@@ -496,6 +498,7 @@ def test_move_to_another_server_needs_the_same_rights():
         say(l, "LHLO x")
         assert [code for code, _ in deliver(l, ["fred+far", "fred+Box", "bob"], b"Subject: x\r\n\r\nx\r\n")] == [250] * 3
         l.close()
+        wait_for(lambda: count(fred, "far"), "the outbox has filed it")
         assert (count(fred, "far"), count(fred, "INBOX"), count(bob, "INBOX")) == (1, before + 1, 2)
         for c in (a, fred, bob):
             c.close()

@@ -25,6 +25,8 @@ class World:
             limits["defaultdomain"] = "default.org"
         self.murder = Murder(users=self.users, limits=limits).start()
         self.fe = self.murder.add_frontend(limits)
+        for domain in ("example.com", "example.org") if virt else ():
+            self.murder.roost("domain", "create", domain)
         self.populate()
 
     def name(self, text, domain=None):
@@ -39,7 +41,8 @@ class World:
                              ("user/eve", "@example.org" if self.virt else ""), ("user/joe", ""), ("far", "@example.org" if self.virt else "")):
             ok(a.cmd(f'CREATE "{self.name(text, domain)}"'))
             self.internal[text.replace("/", ".")] = (self.at if domain is None else domain)[1:]
-        ok(a.cmd(f'DELETEACL "{self.name("closed")}" anyone'))
+            if text in ("news", "far"):
+                ok(a.cmd(f'SETACL "{self.name(text, domain)}" anyone lrs'))
         a.close()
         f = self.murder.raw().login(self.fred)
         for text in ("Work", "Work/2026", dot, "caf&AOk-", "INBOXes"):

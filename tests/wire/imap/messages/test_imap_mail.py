@@ -273,7 +273,7 @@ def test_each_right_allows_its_own(backend, c, rights, allowed):  # noqa: F811
 
 def test_acl_commands(backend, c):  # noqa: F811
     ok(c.cmd("CREATE Acl"))
-    assert "fred lrswipkxtea" in ok(c.cmd("GETACL Acl"))[0].replace('"', "")
+    assert "fred lrswipkxtecdan" in ok(c.cmd("GETACL Acl"))[0].replace('"', "")
     assert ok(c.cmd("LISTRIGHTS Acl bob"))[0].startswith("* LISTRIGHTS")
     ok(c.cmd("SETACL Acl bob lrs"))
     ok(c.cmd("SETACL Acl bob +i"))

@@ -116,7 +116,7 @@ def test_select_tells_no_number(c):
 
 def test_unauthenticate_ends_it(fronted, c):
     ok(c.cmd("UNAUTHENTICATE"))
-    ok(c.cmd("LOGIN fred secret1234"))
+    ok(c.cmd(c.login_command("fred")))
     ok(c.cmd("SELECT Box"))
     assert ok(c.cmd("FETCH 1 UID")) == ["* 1 FETCH (UID 11)"]
 

@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from fixtures import own_login_at_backend
 from imap_commands import fill, literal, no, ok
 from imap_urls import PARTED, body, cat, fill_parted, generate, rump, text, url, urlfetch
 from roost import ROOST, Murder, wait_for
@@ -32,6 +33,7 @@ def test_an_authorized_url_gives_what_it_names(c, session):
     assert urlfetch(bob, *generate(c, rump(what="/Box/;UID=3"))) == [PARTED]
 
 
+@own_login_at_backend
 def test_what_is_changed_is_void(c):
     made, = generate(c, rump())
     flipped = made[:-1] + ("0" if made[-1] != "0" else "1")

@@ -12,7 +12,7 @@ from imap_commands import fetch, literal, must
 from imap_urls import generate, rump
 from managesieve import ManageSieve
 from pop3 import Pop3
-from roost import PASSWORD, Murder, metrics_of, wait_for
+from roost import Murder, metrics_of, wait_for
 from slow_reads import SlowReads
 
 pytestmark = pytest.mark.threads
@@ -31,7 +31,7 @@ SERIAL = itertools.count()
 @pytest.fixture(name="m", scope="module")
 def one_loop():
     m = Murder(users=["fred", "bob", "ann"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, loops=1, partitions=["two"],
-               sieve=True, limits={"proxy_authname": "frontend", "proxy_password": PASSWORD})
+               sieve=True)
     m.reads = SlowReads()
     with m.reads.environment():
         m.start()

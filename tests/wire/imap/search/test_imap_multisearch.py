@@ -3,6 +3,7 @@ import re
 
 import pytest
 
+from fixtures import own_login_at_backend
 from imap_commands import SHARED, ok
 
 
@@ -94,6 +95,7 @@ def test_what_is_told(c):
     assert re.match(r"MODSEQ \d+ ALL 1:3$", esearch(c, "IN (mailboxes folder1) MODSEQ 1")["folder1"])
 
 
+@own_login_at_backend
 def test_selected(session, c):
     for text in ("ALL", "IN (selected) ALL", "IN (selected mailboxes folder1) ALL", "RETURN (UPDATE) ALL", "IN (mailboxes folder1) RETURN (UPDATE) ALL"):
         assert c.cmd("ESEARCH " + text)[1].startswith("BAD"), text

@@ -8,10 +8,10 @@ import threading
 
 import pytest
 
-from fixtures import own_murder as murder  # noqa: F401
+from fixtures import own_murder as murder, with_rules  # noqa: F401
 from imap_commands import ok
 from mupdate import Mupdate
-from roost import PASSWORD, Murder, http, wait_for
+from roost import OPEN_BACKENDS, PASSWORD, Murder, http, wait_for
 
 OLD = "IMAP4rev1 LITERAL+ ID ENABLE SASL-IR NAMESPACE UIDPLUS MOVE UNSELECT ACL RIGHTS=kxten ESEARCH condstore IDLE APPENDLIMIT=9999"
 
@@ -82,8 +82,8 @@ def may_listen_there():
 pytestmark = pytest.mark.skipif(not may_listen_there(), reason="port 143 is not to be had")
 
 
-def start_cluster():
-    m = Murder(users=["fred"]).start()
+def start_cluster(rules=None):
+    m = Murder(users=["fred"], rules=rules).start()
     m.create_user("fred")
     m.add_frontend()
     return m
@@ -135,6 +135,7 @@ def offered(murder, port=None):
     return greeting, inside
 
 
+@with_rules(OPEN_BACKENDS)
 def test_all_that_the_backends_have(murder):
     greeting, inside = offered(murder)
     own = {x for x in offered(murder, murder.first.imap)[1] if not x.startswith("MUPDATE=")}

@@ -5,6 +5,7 @@ import zlib
 
 import pytest
 
+from fixtures import own_login_at_backend
 from imap_commands import fill, no, ok
 from roost import PASSWORD
 from sync_peer import xxh3
@@ -49,7 +50,7 @@ def test_compress_is_refused_before_login_and_for_others(fronted, port):
     c = fronted.raw(port)
     c.line()
     assert no(c.cmd("COMPRESS DEFLATE")[1])
-    ok(c.cmd(f"LOGIN fred {PASSWORD}"))
+    ok(c.cmd(c.login_command("fred")))
     assert no(c.cmd("COMPRESS LZW")[1])
     assert c.cmd("COMPRESS")[1].startswith("BAD")
     ok(c.cmd("NOOP"))
@@ -64,6 +65,7 @@ def test_what_is_no_deflate_ends_the_connection(session):
     ok(session().cmd("NOOP"))
 
 
+@own_login_at_backend
 def test_unauthenticate(fronted, session):
     c = session()
     fill(c)

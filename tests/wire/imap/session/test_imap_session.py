@@ -4,8 +4,9 @@ import socket
 
 import pytest
 
+from fixtures import with_rules
 from imap_commands import no, ok
-from roost import PASSWORD, Raw, wait_for
+from roost import OPEN_BACKENDS, PASSWORD, Raw, wait_for
 
 pytestmark = pytest.mark.smoke
 
@@ -24,6 +25,7 @@ def test_greeting_and_capabilities(backend):
 
 
 @pytest.mark.parametrize("how", ["PLAIN", "PLAIN-IR", "LOGIN", "login"])
+@with_rules(OPEN_BACKENDS, "backend")
 def test_logins(backend, how):
     c = backend.raw()
     c.line()
@@ -44,6 +46,7 @@ def test_logins(backend, how):
     c.close()
 
 
+@with_rules(OPEN_BACKENDS, "backend")
 def test_refused_logins(backend):
     c = backend.raw()
     c.line()
@@ -151,6 +154,7 @@ def test_half_commands(backend):
     c.close()
 
 
+@with_rules(OPEN_BACKENDS, "backend")
 def test_one_octet_at_a_time(backend):
     c = backend.raw()
     c.line()

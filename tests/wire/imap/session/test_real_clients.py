@@ -16,6 +16,7 @@ def must(c, command):
 def start_cluster():
     m = Murder(users=["fred"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits={"virtdomains": "userid"}).start()
     admin = m.raw(m.add_frontend({"virtdomains": "userid"}).imap).login("admin")
+    m.roost("domain", "create", "xn--strae-oqa.example")
     for words in "user/fred backenda", "user/fred/Far backendb", "user/ute@xn--strae-oqa.example backenda", "user/ute/B&APw-ro@xn--strae-oqa.example":
         must(admin, "CREATE " + words)
     must(admin, "SETACL user/ute/B&APw-ro@xn--strae-oqa.example anyone p")

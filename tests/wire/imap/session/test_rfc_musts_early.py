@@ -79,7 +79,7 @@ ROWS = [
        for number, options in ((1, "MIN"), (3, "MAX"), (3, "MIN MAX"), (2, "MIN COUNT")))),
     ("4959 3 broken base64", *((f"new: AUTHENTICATE PLAIN {text}", BAD) for text in ("=AAA", "AAA=BBBB", "AA.A", '"AAAA"'))),
     ("4959 3 empty response", ("new: AUTHENTICATE PLAIN =", r"\ANO ")),
-    ("4959 6 long response", (plain("\0".join(["a" * 255] * 3)), NO), plain("bob\0bob\0secret1234")),
+    ("4959 6 long response", (plain("\0".join(["a" * 255] * 3)), NO), plain("bob\0admin\0secret1234")),
     ("5032 3 no zero", ("SEARCH OLDER 0", BAD), ("SEARCH YOUNGER 4294967295", "SEARCH 1 2 3$")),
     ("5161 3.1 ignored names", ("other: ENABLE IDLE X-NONE AUTH=PLAIN", r"\A\* ENABLED\nOK ")),
     ("5161 3.1 capabilities stay", ("other: CAPABILITY; ENABLE QRESYNC IMAP4rev2 UTF8=ACCEPT; CAPABILITY", r"\A([^\n]+)$.*^\1$")),

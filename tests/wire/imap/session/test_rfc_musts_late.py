@@ -11,7 +11,8 @@ import re
 
 import pytest
 
-from roost import PASSWORD, Murder, wait_for
+from fixtures import with_rules
+from roost import OPEN_BACKENDS, PASSWORD, Murder, wait_for
 
 SOON = {"imap_progress_ms": 1}
 numbers = itertools.count(1000)
@@ -58,6 +59,10 @@ def lacks(pattern):
     return lambda t: t.find(pattern) and pytest.fail(f"{t.fill(pattern)!r} in {t.answer!r}")
 
 
+def log_in_again(t):
+    t.say("UNAUTHENTICATE").say(t.sessions["fred"].login_command("fred"))
+
+
 def refused(status, command):
     return lambda t: t.say(command, status=status)
 
@@ -87,7 +92,6 @@ MAIL = literal("Subject: new\r\n\r\nnew\r\n")
 UTF8_MAIL = literal("Subject: Köln\r\n\r\nKöln\r\n")
 GLOBAL = "Content-Type: message/global\r\n\r\nSubject: inner\r\n\r\ntext\r\n"
 SELECT, QRESYNC, REV2, UTF8 = "SELECT Box", "ENABLE QRESYNC", "ENABLE IMAP4rev2", "ENABLE UTF8=ACCEPT"
-AGAIN = by("fred", "UNAUTHENTICATE", f"LOGIN fred {PASSWORD}")
 OTHER_FLAGS_2 = by("other", SELECT, r"STORE 2 +FLAGS (\Draft)")
 OTHER_EXPUNGES_2 = by("other", SELECT, r"STORE 2 +FLAGS (\Deleted)", "EXPUNGE")
 CLOSED = has(r"\A\* OK \[CLOSED\]")
@@ -159,10 +163,10 @@ ROWS = [
     ("7377 2.2 PARTIAL for each folder", f"APPEND Far {MAIL}", "ESEARCH IN (mailboxes (Box Far)) RETURN (PARTIAL -1:-1) ALL", has(r"Box.* 4\)$"), has(r"Far.* 1\)$")),
     ("7888 3 literal of a bad command", refused("BAD", "UNHEARD " + literal("a LOGOUT\r\n") + " " + literal("b LOGOUT\r\n")), "NOOP", has(r"\AOK")),
     ("7889 3.2 in LIST", 'LIST "" Box RETURN (STATUS (APPENDLIMIT))', has(r"APPENDLIMIT (?P<n>\d+)"), "CAPABILITY", has(r"APPENDLIMIT=<<n>>\b")),
-    ("8437 3 nothing is expunged", SELECT, r"STORE 1 +FLAGS (\Deleted)", AGAIN, refused("BAD", "FETCH 1 FLAGS"), SELECT, has(r"\* 4 EXISTS"), lacks("CLOSED")),
-    ("8437 4.1 nothing is enabled", QRESYNC, REV2, UTF8, SELECT, AGAIN, SELECT, r"STORE 1 +FLAGS (\Deleted)", lacks("MODSEQ"),
+    ("8437 3 nothing is expunged", SELECT, r"STORE 1 +FLAGS (\Deleted)", log_in_again, refused("BAD", "FETCH 1 FLAGS"), SELECT, has(r"\* 4 EXISTS"), lacks("CLOSED")),
+    ("8437 4.1 nothing is enabled", QRESYNC, REV2, UTF8, SELECT, log_in_again, SELECT, r"STORE 1 +FLAGS (\Deleted)", lacks("MODSEQ"),
      "SEARCH CHARSET UTF-8 1", has(r"\* SEARCH 1"), "EXPUNGE", has("1 EXPUNGE")),
-    ("8437 4.1 searches and NOTIFY end", SELECT, "SEARCH RETURN (SAVE UPDATE) UNDRAFT", "NOTIFY NONE", AGAIN, SELECT, "SEARCH $", has("SEARCH$"),
+    ("8437 4.1 searches and NOTIFY end", SELECT, "SEARCH RETURN (SAVE UPDATE) UNDRAFT", "NOTIFY NONE", log_in_again, SELECT, "SEARCH $", has("SEARCH$"),
      OTHER_FLAGS_2, until("NOOP", "FETCH"), lacks("ESEARCH")),
     ("8438 3 sum of sizes", "CREATE Box/a", "APPEND Box/a " + literal("A: b\n\nc\n"), "SELECT Box/a", "FETCH 1 RFC822.SIZE", has(r"SIZE (?P<n>\d+)"),
      "STATUS Box/a (SIZE)", has(r"SIZE <<n>>\)")),
@@ -210,8 +214,8 @@ ROWS = [
 ]
 
 
-def start_cluster():
-    m = Murder(backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits=SOON).start()
+def start_cluster(rules=None):
+    m = Murder(backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits=SOON, rules=rules).start()
     by("admin", "CREATE user/fred backenda", "CREATE user/bob backenda")(Talk(m, m.add_frontend(SOON)))
     return m
 
@@ -251,6 +255,7 @@ def test_must(t, steps):
     ("5802 5.1 another nonce", "n,,n=fred,r=abc", "c=biws,r=%sx", "NO"),
     ("5802 6 another header", "y,,n=fred,r=abc", "c=biws,r=%s", "NO"),
 ])
+@with_rules(OPEN_BACKENDS)
 def test_scram_with_the_right_password(m, t, section, first, final, status):
     c = t.sessions["scram"] = m.raw(t.at.imap)
     c.line()

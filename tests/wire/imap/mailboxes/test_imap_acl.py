@@ -8,7 +8,7 @@ from fixtures import with_rules
 from imap_commands import acl_of, no, ok
 from lmtp_commands import deliver, say
 from pop3 import Pop3
-from roost import PASSWORD, Murder, Raw, wait_for
+from roost import Murder, Raw, wait_for
 
 RIGHTS = "lrswipkxtean"
 BOX = '"Other Users/fred/Box"'
@@ -423,8 +423,8 @@ def test_pop3_is_under_the_acl_of_the_inbox(at):
 
     def pop():
         p = Pop3(at.daemon.pop3)
-        p.ok("USER fred")
-        return p, p.cmd(f"PASS {PASSWORD}").startswith("+OK")
+        account = "frontend" if at.daemon.role == "backend" else "fred"
+        return p, p.cmd("AUTH PLAIN " + p.plain(account, authzid="fred")).startswith("+OK")
     ok(a.cmd("SETACL user/fred fred lswipkxtea"))
     p, answer = pop()
     assert not answer, "he may not read it"

@@ -23,15 +23,11 @@ def with_rules(rules, fixture="murder"):
     return pytest.mark.parametrize(fixture, [rules], indirect=True, ids=["other_rules"])
 
 
-def start_for(request):
-    changes = {"rules": request.param} if hasattr(request, "param") else {}
-    return request.module.start_cluster(**changes)
-
-
 @pytest.fixture(scope="module")
 def murder(request):
     """The cluster that the test file's start_cluster() returns. A test that is marked with_rules() passes it those."""
-    yield from running(start_for(request))
+    changes = {"rules": request.param} if hasattr(request, "param") else {}
+    yield from running(request.module.start_cluster(**changes))
 
 
 @pytest.fixture(scope="module")
@@ -42,7 +38,7 @@ def m(murder):
 @pytest.fixture
 def own_murder(request):
     """Like `murder`, but for one test only."""
-    yield from running(start_for(request))
+    yield from running(request.module.start_cluster())
 
 
 @pytest.fixture(scope="session")

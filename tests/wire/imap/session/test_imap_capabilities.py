@@ -8,7 +8,7 @@ import threading
 
 import pytest
 
-from fixtures import own_murder as murder, with_rules  # noqa: F401
+from fixtures import own_murder as murder  # noqa: F401
 from imap_commands import ok
 from mupdate import Mupdate
 from roost import OPEN_BACKENDS, PASSWORD, Murder, http, wait_for
@@ -135,12 +135,13 @@ def offered(murder, port=None):
     return greeting, inside
 
 
-@with_rules(OPEN_BACKENDS)
-def test_all_that_the_backends_have(murder):
+def test_all_that_the_backends_have():
+    murder = start_cluster(OPEN_BACKENDS)  # a frontend's login would be offered more than a user's
     greeting, inside = offered(murder)
     own = {x for x in offered(murder, murder.first.imap)[1] if not x.startswith("MUPDATE=")}
     assert inside == own
     assert "IMAP4rev2" in greeting and {x for x in greeting if not x.startswith(("AUTH=", "STARTTLS"))} <= inside
+    murder.stop()
 
 
 def test_no_more_than_an_old_backend_has(murder, old):

@@ -2,6 +2,7 @@
 They start no daemons. Use them within own_network()."""
 import contextlib
 import http.server
+import json
 import os
 import pathlib
 import shutil
@@ -30,6 +31,7 @@ class Machine:
     def __init__(self, name):
         self.root = pathlib.Path(scratch.directory("roost-machine."))
         self.etc, self.run, self.log = self.root / "etc/roost", self.root / "run", self.root / "service.log"
+        self.setup = self.etc / "setup"
         for path in "etc/roost/.setup", "run/systemd/system", "data", "bin":
             (self.root / path).mkdir(parents=True)
         for file in "passwd", "group":
@@ -60,6 +62,11 @@ class Machine:
         calls = path.read_text().splitlines()
         path.write_text("")
         return calls
+
+
+def revision(folder):
+    """The revision of the plan that the setup directory FOLDER has."""
+    return json.loads((folder / ".revision").read_text())
 
 
 class StatusPage(http.server.BaseHTTPRequestHandler):

@@ -21,11 +21,6 @@ FACTOR_USER, LEDGER_USER = "cleo", "dan"  # on backenda, which was stopped in or
 ORIGINAL_HOST, ORIGINAL_DIR = "mail.example.org", Path("/dev/shm/roost-released-site")  # as the backups name them
 
 
-def revision(folder):
-    """The revision of the plan that the setup directory FOLDER has."""
-    return json.loads((folder / ".revision").read_text())
-
-
 class ReleasedSite(Murder):
     """Two servers with an archive and a backup_url, not started. Since 0.4.0, the frontend has a login process.
     Since 0.5.0, logins are strict, the backends are restricted, and backenda is a pair, as the copies of a mail queue require."""
@@ -76,7 +71,7 @@ class ReleasedSite(Murder):
     def machine(self, name):
         """It has no role in the plan, and reaches this cluster's directory. Its .setup is a copy of the setup directory NAME."""
         machine = Machine(ORIGINAL_HOST)
-        machine.setup = shutil.copytree(self.path / name, machine.etc / "setup")
+        shutil.copytree(self.path / name, machine.setup)
         shutil.copy(self.config, machine.etc / "admin.conf")
         return machine
 

@@ -41,9 +41,10 @@ import packed_mail  # noqa: E402
 import released_imports  # noqa: E402
 from authenticator import App, Passkey  # noqa: E402
 from backed_up import saved_contents  # noqa: E402
+from machines import revision  # noqa: E402
 from queue_copies import CopyingHost  # noqa: E402
 from registry import connect, wait_for_copies, wait_for_wall  # noqa: E402
-from released_site import FACTOR_USER, LEDGER_USER, ORIGINAL_DIR, ORIGINAL_HOST, USERS, ReleasedSite, revision  # noqa: E402
+from released_site import FACTOR_USER, LEDGER_USER, ORIGINAL_DIR, ORIGINAL_HOST, USERS, ReleasedSite  # noqa: E402
 from roost import ROOST, ROOT, scram_line, status, wait_for  # noqa: E402
 from tools import roost  # noqa: E402
 from traces import contents  # noqa: E402

@@ -16,7 +16,7 @@ import pytest
 
 import schedule
 from hosts import add_address, edit, own_network
-from machines import Machine, answering
+from machines import Machine, answering, revision
 from registry import connect
 from roost import Murder, wait_for
 
@@ -48,10 +48,6 @@ def change(machine, word, *options, **more):
 
 def changes(machine, file="plan"):
     return re.findall(r"(?m)^spf-include (\w+)", (machine.etc / "setup" / file).read_text())
-
-
-def revision(machine):
-    return json.loads((machine.etc / "setup/.revision").read_text())
 
 
 def boot(machine):
@@ -98,14 +94,14 @@ def test_a_change_builds_on_the_newest_revision_and_no_host_goes_back(site):
 
 def test_only_a_revision_with_the_seal_is_taken(site):
     boot(site.second)
-    before = revision(site.second)
+    before = revision(site.second.setup)
     change(site.first, "one")
     genuine = base64.b64decode(site.registry.get("site/plan")["sealed"])
     assert (site.first.etc / "setup/passwords/admin").read_bytes().strip() not in genuine
-    for content in genuine[:-1] + bytes([genuine[-1] ^ 1]), json.dumps(revision(site.first)).encode():
+    for content in genuine[:-1] + bytes([genuine[-1] ^ 1]), json.dumps(revision(site.first.setup)).encode():
         site.registry.put("site/plan", sealed(content))
         boot(site.second)
-        assert revision(site.second) == before
+        assert revision(site.second.setup) == before
     site.registry.put("site/plan", sealed(genuine))
     boot(site.second)
     assert changes(site.second) == ["one"]
@@ -146,13 +142,13 @@ def test_both_hosts_choose_the_same_of_two_revisions_with_one_serial(site, winne
     for machine, word in (site.first, "one"), (site.second, "two"):
         with without_directory(machine):
             change(machine, word)
-    loser, winner = sorted([site.first, site.second], key=lambda machine: revision(machine)["history"][0])
-    lost, won = changes(loser), revision(winner)
+    loser, winner = sorted([site.first, site.second], key=lambda machine: revision(machine.setup)["history"][0])
+    lost, won = changes(loser), revision(winner.setup)
     for machine in (winner, loser) if winner_stores_first else (loser, winner):
         with machine.service("host", "serve"):
             wait_for(lambda: "error" in machine.log.read_text(), "a round has ended")  # the machine is not among the hosts
     boot(loser)
-    assert revision(loser) == revision(winner) == won
+    assert revision(loser.setup) == revision(winner.setup) == won
     assert changes(loser, "plan.old") == lost
     assert "whose version has won" in loser.roost("setup", status=1)
 
@@ -179,7 +175,7 @@ def test_the_survivors_plan_outranks_its_partners_and_that_one_yields(site):
     assert "run `roost host alone` first" in site.second.roost("host", "remove", FIRST, status=1)
     site.second.roost("host", "alone")
     assert {"roost-frontend", "roost-mupdate"} <= set(boot(site.first))
-    assert revision(site.first) == revision(site.second)
+    assert revision(site.first.setup) == revision(site.second.setup)
 
 
 @pytest.mark.parametrize("age_s, answers, is_free", [(0, False, False), (60, True, False), (60, False, True), (1000, True, True)])
@@ -192,15 +188,15 @@ def test_a_command_waits_for_the_turn_unless_that_is_abandoned(site, age_s, answ
 
 
 def test_the_service_waits_for_the_turn_too(site):
-    serial, turn = revision(site.first)["serial"], {"host": SECOND, "since": int(time.time())}
+    serial, turn = revision(site.first.setup)["serial"], {"host": SECOND, "since": int(time.time())}
     site.registry.put("site/restart", turn)
     (site.first.etc / "setup/private/renewed.pem").write_text("a certificate")
     with answering(SECOND), site.first.service("host", "serve"):
         for _ in range(2):  # each repair shows that a round has begun
             wait_for_repair(site, None)
-        assert (revision(site.first)["serial"], site.registry.get("site/restart")) == (serial, turn)
+        assert (revision(site.first.setup)["serial"], site.registry.get("site/restart")) == (serial, turn)
         site.registry.put("site/restart", None)
-        wait_for(lambda: "private/renewed.pem" in revision(site.first)["files"], "the service publishes the file")
+        wait_for(lambda: "private/renewed.pem" in revision(site.first.setup)["files"], "the service publishes the file")
 
 
 def test_a_replaced_machine_stops_and_cannot_change_the_plan(site):
@@ -240,7 +236,7 @@ def test_a_host_leaves_only_if_the_others_have_its_mail_and_a_frontend(site):
 
 def test_only_one_host_is_in_maintenance(site):
     assert "does not follow the plan yet" in site.first.roost("host", "maintenance", SECOND, status=1)
-    host = revision(site.first)["summary"]["hosts"][1]
+    host = revision(site.first.setup)["summary"]["hosts"][1]
     site.registry.put(f"host/{host['id']}", {"key": host["key"]})
     site.first.roost("host", "maintenance", SECOND)
     for words in ("maintenance", FIRST), ("add", "192.0.2.4"):

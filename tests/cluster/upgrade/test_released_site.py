@@ -18,10 +18,11 @@ import jmap
 from addresses import exchange, netstring
 from authenticator import App, Passkey
 from imap_source import mail
+from machines import revision
 from queue_copies import CopyingHost
 from registry import connect, wait_for_wall
 from released_imports import NAMES, SWITCHED, UNSWITCHED, Imports
-from released_site import LEDGER_USER, ORIGINAL_DIR, ORIGINAL_HOST, USERS, ReleasedSite, revision
+from released_site import LEDGER_USER, ORIGINAL_DIR, ORIGINAL_HOST, USERS, ReleasedSite
 from roost import ROOT, wait_for
 from tools import dump, roost, write_admin_config
 

@@ -19,7 +19,7 @@ import builds  # noqa: E402
 import schedule  # noqa: E402
 import scratch  # noqa: E402
 from dav import ann, bob, dav_cluster, new_dav_user  # noqa: E402, F401
-from fixtures import backend, c, fronted, m, murder, port, session, team  # noqa: E402, F401
+from fixtures import backend, c, fronted, m, murder, open_murder, port, session, site_murder, team  # noqa: E402, F401
 from jmap import jmap_cluster, new_user, user  # noqa: E402, F401
 from known_faults import KnownFaults  # noqa: E402
 from roost import IS_RELEASED, LAYOUT, SEED  # noqa: E402

@@ -35,6 +35,28 @@ def m(murder):
     return murder
 
 
+@pytest.fixture(scope="module")
+def site_murder(request):
+    yield from running(request.module.start_cluster(rules=None))
+
+
+@pytest.fixture(scope="module")
+def open_murder(request):
+    yield from running(request.module.start_cluster(rules=OPEN_BACKENDS))
+
+
+at_open_backends = pytest.mark.usefixtures("open_murder")
+
+
+@pytest.fixture
+def murder_for_logins(request):
+    """Like `murder`, for a file whose start_cluster() takes rules. Users may log in at its backends if the test has the mark `at_open_backends`,
+    or a parameter such as "backend-imap". Other tests get a new site."""
+    parameters = request.node.callspec.params.values() if hasattr(request.node, "callspec") else ()
+    names_backend = any(isinstance(value, str) and value.partition("-")[0] == "backend" for value in parameters)
+    return request.getfixturevalue("open_murder" if names_backend or "open_murder" in request.fixturenames else "site_murder")
+
+
 @pytest.fixture
 def own_murder(request):
     """Like `murder`, but for one test only."""

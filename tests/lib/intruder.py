@@ -5,8 +5,6 @@ networks of the hosts of backenda1 and of the server backendb. The first host al
 """
 import base64
 import contextlib
-import hashlib
-import hmac
 import json
 import re
 import types
@@ -14,8 +12,8 @@ import types
 import registry
 from authenticator import App, Person
 from mupdate import Mupdate
-from roost import Raw, plain_response, scram_line, server_salt
-from separated import Channel
+from roost import Raw, plain_response, scram_line
+from separated import Channel, server_key
 
 PASSWORD = "the-password-of-the-victim"
 PROGRAMS = "proxy", "frontend", "site_commands", "backendb"
@@ -24,10 +22,6 @@ HASH = re.compile(rb"SCRAM-SHA-256\$\d+:[\w+/=]+\$[\w+/=]+:[\w+/]{43}=|\$argon2i
 
 def password_of(site, account):
     return (site.setup / "passwords" / account).read_text().strip()
-
-
-def server_key(server, password):
-    return "roost-key~" + hmac.digest(hashlib.pbkdf2_hmac("sha256", password.encode(), server_salt(server), 4096), b"Client Key", "sha256").hex()
 
 
 def answer_to(port, user, account, secret, mechanism="PLAIN", mailbox="INBOX"):

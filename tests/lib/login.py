@@ -8,6 +8,8 @@ import time
 from roost import PASSWORD, Raw
 
 WHERE = ["backend-imap", "backend-pop3", "backend-lmtp", "frontend-imap", "frontend-pop3", "frontend-lmtp", "mupdate"]
+# With strict_logins, a frontend offers SCRAM only if this key names it.
+WITH_SCRAM = {"sasl_mech_list": "SCRAM-SHA-256-PLUS SCRAM-SHA-256 PLAIN LOGIN EXTERNAL OAUTHBEARER XOAUTH2"}
 QUOTING = ("mupdate", "sieve")
 
 

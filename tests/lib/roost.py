@@ -548,7 +548,7 @@ class Murder(Administered):
         d.start()
         wait_for(lambda: http(f"127.0.0.1:{d.admin}", "/readyz")[0] == 200, "the frontend serves")
         has_backend = any(member.process for member in self.members.values())
-        if self.is_restricted and len(self.frontends) == 1 and has_backend:
+        if self.is_restricted and len(self.frontends) == 1 and has_backend and d.values["restrict_backends"] == "yes":
             wait_for(lambda: is_sealing(status(d)), "the backends are restricted")
         return d
 

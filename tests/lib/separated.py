@@ -1,6 +1,8 @@
 """A cluster whose frontend has a login process, and clients that take the frontend's place in it."""
 import collections
 import contextlib
+import hashlib
+import hmac
 import itertools
 import json
 import os
@@ -11,7 +13,7 @@ import struct
 import time
 
 from jmap import USING
-from roost import RESTRICTED, RESTRICTED_PASSWORD, Murder, Raw, plain_response, status, wait_for, wait_for_level
+from roost import RESTRICTED, RESTRICTED_PASSWORD, Murder, Raw, plain_response, server_salt, status, wait_for, wait_for_level
 
 # See login_wire.h and login.h.
 Message = collections.namedtuple("Message", "kind id code flags count connection given given_name service peer name user account ticket detail data "
@@ -70,6 +72,10 @@ class Channel(contextlib.closing):
         return self.ask(PASSWORD, service=service, name=name, data=password, peer="127.0.0.1:1", flags=IS_LOOPBACK)
 
 
+def server_key(server, password):
+    return "roost-key~" + hmac.digest(hashlib.pbkdf2_hmac("sha256", password.encode(), server_salt(server), 4096), b"Client Key", "sha256").hex()
+
+
 def memory_of(pid):
     with open(f"/proc/{pid}/mem", "rb", 0) as memory:
         for start, end in re.findall(r"(?m)^(\w+)-(\w+) rw", pathlib.Path(f"/proc/{pid}/maps").read_text()):
@@ -116,11 +122,18 @@ class Site(Murder):
         assert answer.code == OK
         return answer._replace(ticket=answer.ticket.decode(), account=answer.account.decode())
 
-    def opens_inbox(self, user, secret, mechanism="X-ROOST-TICKET", account=RESTRICTED):
-        """Whether the master lets a frontend with SECRET act as USER."""
+    def ticket_login(self, user, ticket, account=RESTRICTED):
+        """The command with which a frontend presents TICKET at backenda."""
+        password = RESTRICTED_PASSWORD if account == RESTRICTED else self.password
+        key = server_key("backenda", password) if self.is_restricted else ""
+        return f"AUTHENTICATE X-ROOST-TICKET {plain_response(user, account, key + ticket)}"
+
+    def opens_inbox(self, user, secret, mechanism=None, account=RESTRICTED):
+        """Whether the master lets a frontend with SECRET act as USER. Without a MECHANISM, it is a ticket."""
+        command = f"AUTHENTICATE {mechanism} {plain_response(user, account, secret)}" if mechanism else self.ticket_login(user, secret, account)
         with contextlib.closing(Raw(self.master().imap)) as c:
             c.line()
-            return c.cmd(f"AUTHENTICATE {mechanism} {plain_response(user, account, secret)}")[1].startswith("OK") and c.cmd('LIST "" *')[1].startswith("OK")
+            return c.cmd(command)[1].startswith("OK") and c.cmd('LIST "" *')[1].startswith("OK")
 
     def own_link(self):
         return contextlib.closing(Raw(self.master().imap).login(RESTRICTED, RESTRICTED_PASSWORD))

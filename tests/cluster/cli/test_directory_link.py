@@ -15,8 +15,6 @@ pytestmark = pytest.mark.threads
 
 def start_cluster():
     m = Murder(users=()).start()
-    m.config = m.dir + "/admin.conf"
-    write_admin_config(m.config, m.mupdate_port)
     m.frontend_relay = Relay(m.mupdate_port, records=True)
     m.front = m.add_frontend({"mupdate_port": m.frontend_relay.port}, web=True)
     wait_for(lambda: status(m.first)["keeps_accounts"], "the cluster keeps accounts")
@@ -35,7 +33,7 @@ def relay(m):
     """Records the connections of commands that use its configuration."""
     with contextlib.closing(Relay(m.mupdate_port, records=True)) as r:
         r.config = m.dir + "/relayed.conf"
-        write_admin_config(r.config, r.port)
+        write_admin_config(r.config, r.port, **m.keys_of("commands"))
         yield r
 
 

@@ -13,6 +13,7 @@ import pop3
 from imap_source import DATE, SECRET, Folder, Source, mail
 from local import ADMIN, LocalMurder, password_of, take_over
 from roost import ROOST, wait_for
+from site_rules import read_keys
 
 NUMBERS = itertools.count()
 
@@ -52,7 +53,8 @@ class Site(Source):
     def client(self, user=None):
         """At the backend, which has no mailbox list that could lag."""
         c = imaplib.IMAP4(*self.master(user or self.user)["imap"].split(":"), timeout=60)
-        c.authenticate("PLAIN", lambda _: f"{user or self.user}\0admin\0{ADMIN}")
+        keys = read_keys(self.murder.config)
+        c.authenticate("PLAIN", lambda _: "\0".join([user or self.user, keys["mupdate_authname"], keys["mupdate_password"]]))
         return c
 
 
@@ -297,7 +299,7 @@ def test_an_unused_inbox_gets_uids_and_pop3_ids(site):
     site.client().setacl("INBOX", "mary", "lr")
     site.run("--pop3", "pop3://" + site.listen(imap_source.Pop3))
     assert held(site.client()) == {4: "a", 9: "b"} and b"mary lr" in site.client().getacl("INBOX")[1][0]
-    p = pop3.Pop3(int(site.master("paul")["pop3"].split(":")[1]), "paul", password_of("paul"))
+    p = pop3.Pop3(int(site.murder.info["frontends"][0]["pop3"].split(":")[1]), "paul", password_of("paul"))
     assert re.findall(r"old-\d", str(p.many("UIDL"))) == ["old-4", "old-9"]
 
 
@@ -305,7 +307,7 @@ def test_from_roost_with_qresync(site):
     old = site.client("fred")
     for subject in "abc":
         old.append("INBOX", None, None, mail(subject))
-    site.url = "imap://" + site.master("fred")["imap"]
+    site.url = "imap://" + site.murder.info["frontends"][0]["imap"]
     site.file("secret", ADMIN)
     more = "--master", "admin", "--users", site.file("users", f"fred {site.user}")
     site.run(*more)

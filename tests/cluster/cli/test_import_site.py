@@ -85,6 +85,7 @@ def assert_lines(report, *beginnings):
 
 
 def test_mail_follows_the_imported_file(m, old):
+    old.roost("domain create %")
     old.users("ann", "bob", "cy")
     text = ("\ufeff# Our addresses\r\nalt.% anything\r\n@alt.% @%\r\n"
             "All@% team@%,\r\n# and\r\n\tCY@alt.%  # by the other name\r\n"
@@ -110,6 +111,7 @@ def test_mail_follows_the_imported_file(m, old):
 
 
 def test_problems_are_named_and_the_rest_continues(old):
+    old.roost("domain create %")
     old.logins("ann")
     report = old.run('list@% "|/bin/list post", /var/mail/x, ann@%, :include:/etc/list\n'
                      "a@% b@%\nb@% a@%, ann@%\nc@% d@%\nd@% c@%\ntypo@% nobody@%\nlater@% later@%, x@far.example\n"
@@ -127,6 +129,7 @@ def test_problems_are_named_and_the_rest_continues(old):
 
 
 def test_later_runs_follow_the_source_and_keep_changes(m, old):
+    old.roost("domain create %")
     old.users("ann", "bob", "cy", "dan")
     old.roost("alias add own@% bob@%")
     old.roost("alias add same@% ann@%")
@@ -186,6 +189,7 @@ def test_a_user_who_was_mistaken_for_an_alias(old):
 
 def test_many_aliases_and_many_targets(m, old):
     names = [f"u{n}" for n in range(200)]
+    old.roost("domain create %")
     old.logins(*names)
     many = "".join(f"a{n}@% u{n}@%\n" for n in range(200))
     for part in (names[:100], names[100:]):

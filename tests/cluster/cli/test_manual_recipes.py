@@ -100,7 +100,8 @@ def test_a_new_site_accepts_the_blocks(tmp_path, page):
             for name in block.files:
                 [path] = host.etc.glob(name)
                 if "Setup writes" in block.introduction:
-                    assert block.settings.keys() <= original[path]
+                    role = ROLE_LETTERS[re.match("[a-z]+", name)[0]]
+                    assert {key for key in block.settings if role in used_by(key)} <= original[path]
                     add_settings(path, text, block.settings)
                 else:
                     add_settings(path, text, block.settings.keys() - original[path])

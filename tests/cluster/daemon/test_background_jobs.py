@@ -23,7 +23,7 @@ from jmap_push import PushService
 from managesieve import install
 from receiving import Receiving
 from roost import ROOT, Murder, reload, send_signal, status, wait_for, wait_for_level
-from tools import dump, roost, write_admin_config
+from tools import dump, roost
 
 PATIENCE_S = 150  # a job may pause for a minute after a failure
 WORK = collections.defaultdict(dict)  # by kind of site and name of job, in the order in which the jobs are caught
@@ -63,13 +63,12 @@ class Site:
         self.cleanup = contextlib.ExitStack()
         self.cleanup.callback(m.stop)
         self.cleanup.callback(self.release, "*")
-        write_admin_config(f"{m.dir}/admin.conf", m.mupdate_port)
         if disk:
             self.master.values["partition-default"] = f"{disk}/{self.master.name}/mail"
             m.expect_event("driver.turn.refused")
         if released:
             with tarfile.open(f"{ROOT}/tests/released/{released}.tar.xz") as tar:
-                for entry in tar:
+                for entry in (entry for entry in tar if entry.name != "users"):
                     tar.extract(entry, str(disk) if disk and entry.name.startswith(f"{self.master.name}/mail") else m.dir)
 
     def start(self):

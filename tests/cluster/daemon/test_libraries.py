@@ -32,7 +32,7 @@ def hide(tmp_path, monkeypatch):
 
 @pytest.fixture
 def site(hide):
-    m = Murder().start()
+    m = Murder(rules={"alerts": None}).start()  # alerts load libcurl
     m.expected.add("base.library.missing")
     m.create_user("fred")
     m.front = m.add_frontend(web=True)

@@ -11,7 +11,7 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric import rsa
 
 from certificates import PublicCa, certificate, presented, unverified
-from login import Client
+from login import WITH_SCRAM, Client
 from roost import Murder, free_port, http, metrics_of, reload, status
 from tools import roost
 
@@ -22,7 +22,7 @@ def cluster(tmp_path_factory):
     cert, key = certificate(folder, names="DNS:front1.example.org,DNS:mail.example.org", days=90)
     m = Murder(sieve=True).start()
     s = types.SimpleNamespace(m=m, ca=PublicCa(folder), dir=folder / "public", own=ssl.PEM_cert_to_DER_cert(cert.read_text()), imaps=free_port(), pop3s=free_port())
-    s.front = m.add_frontend({"tls_server_cert": cert, "tls_server_key": key, "tls_public_dir": s.dir, "public_name": "mail.example.org",
+    s.front = m.add_frontend({"tls_server_cert": cert, "tls_server_key": key, "tls_public_dir": s.dir, "public_name": "mail.example.org", **WITH_SCRAM,
                               "advertised_host": "front1.example.org", "imaps_listen": f"127.0.0.1:{s.imaps}", "pop3s_listen": f"127.0.0.1:{s.pop3s}"})
     assert presented(s.imaps, "mail.example.org") == s.own, "the directory may be missing"
     m.expect_event("tls.certificate.unusable")

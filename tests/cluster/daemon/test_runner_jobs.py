@@ -222,7 +222,7 @@ def test_every_job_has_a_case():
 
 
 def test_a_refused_update_is_reported_and_repeated(tmp_path):
-    m = Murder(users=[], limits=NAMING, loops=1)
+    m = Murder(users=[], limits=NAMING, loops=1, rules={"strict_accounts": None, "restrict_backends": None})  # two cases turn them on
     with contextlib.ExitStack() as stack:
         stack.callback(m.stop)
         start_site(m, tmp_path)

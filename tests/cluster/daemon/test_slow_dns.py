@@ -32,7 +32,7 @@ def named_cluster(tmp_path, monkeypatch):
     monkeypatch.setenv("LD_PRELOAD", preload(tmp_path / "dns.so"))
     monkeypatch.setenv("ROOST_TEST_DNS", str(tmp_path / "dns"))
     set_dns("0 127.0.0.1")
-    m = Murder(backends={"backenda": ["one", "two"]})
+    m = Murder(backends={"backenda": ["one", "two"]}, rules={"restrict_backends": None})  # it forbids allowplaintext_daemons
     peers = " ".join(f"{d.name}={d.values['sync_listen'].replace('127.0.0.1', d.name + '.roost.test')}" for d in m.members.values())
     for d in m.members.values():
         d.values.update(names(d.name), sync_peers=peers, allowplaintext_daemons="yes")

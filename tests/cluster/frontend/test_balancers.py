@@ -46,7 +46,8 @@ def port(d, service):
 def m(tmp_path_factory):
     def limits():
         return {**dict(line.split(": ") for line in block("proxy_protocol_networks").splitlines()), "tls_server_cert": cert, "tls_server_key": key,
-                "imaps_listen": f"127.0.0.1:{free_port()}", "pop3s_listen": f"127.0.0.1:{free_port()}", "proxy_protocol_tls": "yes"}
+                "imaps_listen": f"127.0.0.1:{free_port()}", "pop3s_listen": f"127.0.0.1:{free_port()}", "proxy_protocol_tls": "yes",
+                "privileged_networks": "2001:db8::/32 198.51.100.0/24 127.0.0.9"}
     cert, key = certificate(tmp_path_factory.mktemp("tls"), "127.0.0.1")
     m = Murder(sieve=True, limits=limits()).start()
     m.create_user("fred")
@@ -64,6 +65,10 @@ def m(tmp_path_factory):
 @pytest.fixture(params=["frontend", "backend"])
 def daemon(m, request):
     return m.first if request.param == "backend" else m.frontends[0]
+
+
+def account_at(daemon):
+    return "admin" if daemon.role == "backend" else "fred"
 
 
 @pytest.fixture
@@ -143,7 +148,7 @@ def test_no_header_makes_a_client_local(daemon, connect):
     for header in LOCAL, b"PROXY UNKNOWN\r\n", v2("127.0.0.1"), v2("::1"), v2("198.51.100.7"):
         c = connect(daemon.lmtp, header + b"LHLO mta\r\nMAIL FROM:<>\r\n")
         assert [c.reply()[0] for _ in range(3)] == [220, 250, 430]
-        assert connect(daemon.imap, header).cmd(f"LOGIN fred {PASSWORD}")[1].startswith("NO")
+        assert connect(daemon.imap, header).cmd(f"LOGIN {account_at(daemon)} {PASSWORD}")[1].startswith("NO")
 
 
 def test_received_names_the_client(m, daemon, connect):
@@ -162,7 +167,7 @@ def test_failed_logins_count_for_the_client(daemon, connect):
         return int(re.search(r"(?m)^roost_login_slowed_addresses (\d+)", metrics_of(daemon))[1])
     before = slowed()
     for address in "198.51.100.1", "198.51.100.2", "::ffff:198.51.100.2", "127.0.0.9":
-        assert connect(daemon.imap, v2(address, WITH_TLS)).cmd("LOGIN bob wrong")[1].startswith("NO")
+        assert connect(daemon.imap, v2(address, WITH_TLS)).cmd(f"LOGIN {account_at(daemon)} wrong")[1].startswith("NO")
     assert slowed() == before + 3
     wait_for(lambda: "address=198.51.100.1 " in daemon.all_logs(), "the log names the client")
 

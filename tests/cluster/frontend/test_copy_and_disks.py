@@ -6,13 +6,16 @@ import pytest
 
 import registry
 import threads
+from fixtures import with_rules
 from login import Client
-from roost import ROOST, Murder, status, wait_for
+from roost import OPEN_BACKENDS, ROOST, Murder, status, wait_for
+
+OLD, NEW = "old-password", "new-password"
 
 
 @pytest.fixture
-def m():
-    m = Murder(users=["fred"]).start()
+def m(request):
+    m = Murder(users=["fred"], rules=getattr(request, "param", None)).start()
     m.create_user("fred")
     yield m
     m.stop()
@@ -37,20 +40,21 @@ def test_the_interim_copy_avoids_a_full_disk(m, small_disk, monkeypatch, was_use
     wait_for(lambda: status(front)["registry"]["current"], "it has its own copy")
     with threads.stopped(front.process.pid, "registry", anywhere=True), contextlib.closing(registry.connect(m)) as records:
         if was_used:
-            set_password(m, "old")
-            assert log_in(m, front, "old") == "ok"
+            set_password(m, OLD)
+            assert log_in(m, front, OLD) == "ok"
         disk.fill()
         records.put("test/large", {"text": "x" * 150_000})  # more than the free pages of its file
-        set_password(m, "new")
-        assert (log_in(m, front, "old"), log_in(m, front, "new")) == ("no", "ok")
+        set_password(m, NEW)
+        assert (log_in(m, front, OLD), log_in(m, front, NEW)) == ("no", "ok")
     assert not was_used or "frontend.interim.unwritable" in front.text()
 
 
+@with_rules(OPEN_BACKENDS, "m")
 def test_a_directory_with_a_stalled_disk_does_not_end_the_lease(m):
-    set_password(m, "new")
+    set_password(m, NEW)
     admin = m.raw().login("admin")
     with threads.stopped(m.mupdate.process.pid, "committer", anywhere=True):
         admin.send("a CREATE shared\r\n")  # the answers to all later commands of the backend wait behind this one
         end = status(m.first)["uptime_s"] + 10
         wait_for(lambda: status(m.first)["uptime_s"] >= end, "a lease has passed")
-        assert log_in(m, m.first, "new") == "ok"
+        assert log_in(m, m.first, NEW) == "ok"

@@ -10,9 +10,10 @@ from pathlib import Path
 import pytest
 
 import released
+from fixtures import with_rules
 from imap_commands import append, must, refused, without_progress
 from relay import Relay
-from roost import PASSWORD, ROOST, Murder, wait_for
+from roost import OPEN_BACKENDS, PASSWORD, ROOST, Murder, wait_for
 
 SERVERS = "backenda", "backendb"  # the source and the target
 NUMBERS = itertools.count()
@@ -31,8 +32,8 @@ class Redirecting(Relay):
         return data
 
 
-def cluster(target_executable):
-    m = Murder(users=["fred"], backends={s: [s + "1"] for s in SERVERS}, notes_logins=True)
+def cluster(target_executable, rules=None):
+    m = Murder(users=["fred"], backends={s: [s + "1"] for s in SERVERS}, notes_logins=True, rules=rules)
     m.members["backendb1"].executable = target_executable
     m.start()
     m.relays = {s: Relay(m.members[s + "1"].imap) for s in SERVERS}
@@ -47,8 +48,8 @@ def cluster(target_executable):
 
 
 @pytest.fixture(scope="module")
-def m():
-    yield from cluster(ROOST)
+def m(request):
+    yield from cluster(ROOST, getattr(request, "param", None))
 
 
 @pytest.fixture
@@ -244,6 +245,7 @@ def test_a_move_that_fails_between_two_removals_loses_nothing(m):
     assert contents(m, f.source) == f.subjects[1:32:2] + f.subjects[32:]
 
 
+@with_rules(OPEN_BACKENDS, "m")
 def test_xretract_is_for_frontends_and_checks_the_mailbox(m):
     f = Filing(m)
     append(m.admin, f.target, "copy")

@@ -7,7 +7,7 @@ import pytest
 import registry
 from api import PREFIX
 from jmap import Client, basic
-from roost import PASSWORD, RESTRICTED, TICKET_KEY, Raw, http, plain_response, reload, send_signal, status, wait_for
+from roost import PASSWORD, TICKET_KEY, Raw, http, reload, send_signal, status, wait_for
 from separated import RENEW, Channel, Site
 from wrong_clock import YEAR, Clock
 
@@ -132,7 +132,7 @@ def test_only_a_login_process_reports_clocks_and_it_does_so_again_after_a_refusa
     with session(site, name, password), contextlib.closing(Raw(site.master().imap)) as link:
         ticket = site.log_in(name, password).ticket
         link.line()
-        assert link.cmd(f"AUTHENTICATE X-ROOST-TICKET {plain_response(name, RESTRICTED, ticket)}")[1].startswith("OK")
+        assert link.cmd(site.ticket_login(name, ticket))[1].startswith("OK")
         displace_known_clocks(link)
     assert site.opens_inbox(name, ticket)
     with contextlib.closing(Raw(site.master().imap).login("frontend")) as link:

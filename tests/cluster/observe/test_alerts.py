@@ -145,6 +145,7 @@ def test_the_survivor_of_two_hosts_mails_once_without_the_directory():
 def test_maintenance_is_not_mailed():
     with alerting() as m:
         m.add_frontend()
+        wait_for(lambda: not kinds(m), "the new site has erased its unencrypted records")
         write_joined(m, [planned(1, mupdate=True), planned(2, maintenance=True)])
         m.frontends[1].stop()
         m.members["backenda2"].stop()

@@ -16,7 +16,7 @@ import pytest
 import released
 import scratch
 from local import Lmtp
-from roost import ROOST, Daemon, Murder, free_port, wait_for
+from roost import ROOST, Daemon, Murder, free_port, metrics_of, wait_for, without_own_labels
 from watched import VALID_S, WatchedMurder, get, problems, wait_problems
 
 pytestmark = pytest.mark.threads
@@ -28,7 +28,7 @@ def start_cluster():
 
 def wait_text(daemon, path, text):
     """On a busy machine, a round may miss a daemon's answer."""
-    wait_for(lambda: text in get(daemon, path)[1], f"{path} of {daemon.name} has {text}")
+    wait_for(lambda: text in without_own_labels(get(daemon, path)[1]), f"{path} of {daemon.name} has {text}")
 
 
 def test_all_is_well(m):
@@ -37,7 +37,7 @@ def test_all_is_well(m):
     Lmtp(f"127.0.0.1:{front.lmtp}").deliver("a@example.org", ["fred"], b"Subject: x\r\n\r\nx\r\n")
     for d in front, master:
         wait_problems(d)
-        assert "roost_delivery_seconds_count 1\n" in get(d, "/metrics")[1]
+        assert "roost_delivery_seconds_count 1\n" in metrics_of(d)
         assert f"http://127.0.0.1:{m.mupdate.admin}/" in get(d, "/")[1]
     wait_text(front, "/metrics", 'roost_frontend_reaches{target="backenda"} 1')
     wait_for(lambda: (r := m.roost("status", "--check", m.first, status=None)).returncode == int("disk free" in r.stdout), "the check passes")

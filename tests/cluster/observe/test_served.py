@@ -7,14 +7,15 @@ import signal
 import pytest
 
 from etcd import Directories, Etcd
+from fixtures import with_rules
 from local import Lmtp
 from mupdate import Mupdate, serves
-from roost import http, wait_for
+from roost import OPEN_BACKENDS, http, wait_for
 from watched import VALID_S, WatchedMurder, get, wait_problems
 
 
-def start_cluster():
-    return WatchedMurder(["backenda"], 1)
+def start_cluster(rules=None):
+    return WatchedMurder(["backenda"], 1, rules=rules)
 
 
 @pytest.mark.sanitized
@@ -40,12 +41,15 @@ def test_a_refused_reload_lasts_until_one_succeeds(m):
 @pytest.mark.parametrize("replacement", ["no key on this line\n", None])
 def test_a_broken_users_file_is_noticed_without_a_login(m, replacement):
     m.expect_event("auth.users.unreadable")
-    os.rename(m.users, m.users + ".good")
-    if replacement is not None:
-        pathlib.Path(m.users).write_text(replacement)
+    files = m.users, m.first.values["users_file"]
+    for file in files:
+        os.rename(file, file + ".good")
+        if replacement is not None:
+            pathlib.Path(file).write_text(replacement)
     names = "mupdate", *m.members, "frontend1/login"
     assert all("users_file" in text for text in wait_problems(m.first, *(("reload_refused", name) for name in names)).values())
-    os.rename(m.users + ".good", m.users)
+    for file in files:
+        os.rename(file + ".good", file)
     wait_problems(m.first)
 
 
@@ -97,6 +101,7 @@ def restart_mupdate(m):
     wait_for(m.mupdate.start().has_started, "the mupdate server is back")
 
 
+@with_rules(OPEN_BACKENDS)
 def test_frontends_are_remembered_until_they_are_forgotten(m):
     first, second = m.frontends[0], m.add_frontend()
     for name, reason in (second.name, "is connected"), ("frontend9", "no frontend of that name"):

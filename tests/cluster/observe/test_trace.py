@@ -12,10 +12,10 @@ import pytest
 
 import mta
 import released
-from fixtures import own_murder  # noqa: F401
+from fixtures import own_murder, with_rules  # noqa: F401
 from local import Lmtp
 from pop3 import Pop3
-from roost import PASSWORD, Daemon, Murder, Raw, http, roost, wait_for
+from roost import OPEN_BACKENDS, PASSWORD, Daemon, Murder, Raw, http, roost, wait_for
 
 SCRIPT = """require ["variables", "fileinto", "ereject"];
 if header :matches "X-File" "*" { fileinto "${1}"; }
@@ -25,8 +25,8 @@ if exists "X-Reject" { ereject "go away"; }
 """
 
 
-def start_cluster():
-    m = Murder(backends={"backenda": ["a1", "a2"], "backendb": ["b1"]},
+def start_cluster(rules=None):
+    m = Murder(backends={"backenda": ["a1", "a2"], "backendb": ["b1"]}, rules=rules,
                limits={"log_level": "info", "journal_segment_size": "1M", "duplicatesuppression": "yes", "search_index": "no", "lease_ms": 5000})
     path = pathlib.Path(m.dir)
     disk = shutil.disk_usage(path)
@@ -178,6 +178,7 @@ def test_a_deferral_is_told_by_both_daemons(m):
 
 
 @pytest.mark.threads
+@with_rules(OPEN_BACKENDS)
 def test_a_user_cannot_name_another_client(m):
     for d in m.b, m.front:
         with session(d, "bob") as c:

@@ -19,7 +19,8 @@ from api import PREFIX, Api, basic
 from authenticator import App, Person
 from jmap import Client, message
 from mupdate import Mupdate
-from roost import PASSWORD, RESTRICTED, RESTRICTED_PASSWORD, ROOST, TICKET_KEY, Raw, plain_response, reload, scram_line, status, wait_for
+from roost import (LOGIN_SECRET, OPEN_BACKENDS, PASSWORD, RESTRICTED, RESTRICTED_PASSWORD, ROOST, TICKET_KEY, Raw, plain_response, reload, scram_line, status,
+                   wait_for, write_server_file)
 from separated import Channel, Site, memory_of
 
 MASTER_PASSWORD = "opens-every-mailbox-" + os.urandom(8).hex()
@@ -30,6 +31,9 @@ def site():
     s = Site(proxy_password=MASTER_PASSWORD, mupdate_password=MASTER_PASSWORD, login_account_failures=1, login_delay_max_ms=60000)
     users = pathlib.Path(s.users)
     users.write_text(re.sub("(?m)^frontend:.*\n", scram_line("frontend", MASTER_PASSWORD), users.read_text()))
+    for server in s.servers:
+        passwords = {**dict.fromkeys(["admin", *s.servers], PASSWORD), "frontend": MASTER_PASSWORD, RESTRICTED: RESTRICTED_PASSWORD}
+        write_server_file(f"{s.users}-{server}", server, passwords)
     with s:
         yield s
 
@@ -66,7 +70,6 @@ def store_every_kind_of_secret(site, name, password):
     Person(f"127.0.0.1:{site.front.http}", name, password).enrol(App())
     api.post(f"/users/{name}/reset-link")
     site.roost("token", "create", "script", "users:read")
-    site.roost("domain", "create", "example.org")
     site.roost("dkim", "create", "example.org")
     with directory(site, "admin", PASSWORD) as c:
         records = dict(re.findall(r"(?m)^(\S+)\t\d+\t(\{.*\})$", read_records(c, "XREGLIST", "", "")))
@@ -74,7 +77,7 @@ def store_every_kind_of_secret(site, name, password):
     assert {key.split("/")[0] for key, secrets in found.items() if secrets} >= {"login", "token", "dkim", "site"}
     texts = [s for secrets in found.values() for s in secrets] + pathlib.Path(site.users).read_text().splitlines()
     scram = [key for text in texts if "SCRAM" in text for key in text.rpartition("$")[2].split(":")]
-    return [text.encode() for text in [*texts, *scram, MASTER_PASSWORD, TICKET_KEY]] + [base64.b64decode(key) for key in scram], list(records)
+    return [text.encode() for text in [*texts, *scram, MASTER_PASSWORD, TICKET_KEY, LOGIN_SECRET]] + [base64.b64decode(key) for key in scram], list(records)
 
 
 def test_nothing_that_the_frontend_can_read_opens_another_mailbox(site):
@@ -186,7 +189,7 @@ def test_a_session_retracts_no_mail_of_others(site):
     (victim, of_victim), (visitor, password) = site.new_user(), site.new_user()
     with contextlib.closing(Raw(site.front.imap).login(victim, of_victim)) as owner, contextlib.closing(Raw(site.master().imap)) as c:
         validity = re.search(r"APPENDUID (\d+)", owner.cmd("APPEND INBOX {8+}\r\nA: b\r\n\r\n")[1])[1]
-        assert c.cmd(f"AUTHENTICATE X-ROOST-TICKET {plain_response(visitor, RESTRICTED, site.log_in(visitor, password).ticket)}")[1].startswith("OK")
+        assert c.cmd(site.ticket_login(visitor, site.log_in(visitor, password).ticket))[1].startswith("OK")
         for rights, left in ("", 1), ("lrs", 1), ("li", 0):  # the last undoes a failed COPY
             assert owner.cmd(f'SETACL INBOX {visitor} "{rights}"')[1].startswith("OK")
             c.cmd(f'XRETRACT "Other Users/{victim}" 1:99 "{validity}" ""')
@@ -217,12 +220,13 @@ def test_a_frontend_has_no_access_to_the_copies_of_the_queues(site):
         assert site.call(name, login.account, login.ticket, f"Roost/copies{action}", arguments={"owner": "front1.0"}).startswith("NO [NOPERM]")
 
 
-def test_guesses_at_a_backend_are_limited_too(site):
-    name, _ = site.new_user()
-    reload(site.master(), login_account_failures=1)
-    for i in range(21):
-        assert not site.opens_inbox(name, f"guess {i}", "PLAIN", account=name)
-    wait_for(lambda: re.search(f"login.account.slowed .*user={name}", site.master().text()), "the backend slows them")
+def test_guesses_at_a_backend_are_limited_too():
+    with Site(rules=OPEN_BACKENDS) as site:
+        name, _ = site.new_user()
+        reload(site.master(), login_account_failures=1)
+        for i in range(21):
+            assert not site.opens_inbox(name, f"guess {i}", "PLAIN", account=name)
+        wait_for(lambda: re.search(f"login.account.slowed .*user={name}", site.master().text()), "the backend slows them")
 
 
 def test_a_workers_ticket_works_only_at_the_frontend_that_got_it(site):

@@ -3,6 +3,7 @@ import re
 
 import pytest
 
+from fixtures import at_open_backends, murder_for_logins as murder  # noqa: F401
 from login import Client
 from mupdate import Mupdate, state
 from network import own_address
@@ -12,8 +13,9 @@ LOGINS = {"lmtp_admins": "mta", "autocreate": "yes"}
 PEOPLE = ["backend-imap", "backend-pop3", "frontend-imap", "frontend-pop3"]
 
 
-def start_cluster():
-    m = Murder(users=["x.y", "x^y", "mta", "webmail"], limits=LOGINS, backends={"backenda": ["backenda1"], "backendb": ["backendb1"]})
+def start_cluster(rules):
+    rules = rules and {**rules, "privileged_networks": None}  # for the MTA on another machine
+    m = Murder(users=["x.y", "x^y", "mta", "webmail"], limits=LOGINS, backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, rules=rules)
     m.first.values["lmtp_listen"] = f"0.0.0.0:{m.first.lmtp}"
     m.start()
     front = m.add_frontend({**LOGINS, "proxyservers": "webmail"})
@@ -68,6 +70,7 @@ def test_who_delivers_mail_has_no_business_at_the_mupdate_server(murder):
 
 
 @pytest.mark.real_time
+@at_open_backends
 def test_an_mta_delivers_from_another_machine(murder):
     address = own_address()
     if address is None:
@@ -95,6 +98,7 @@ def test_webmail_speaks_for_users_and_not_for_administrators(murder):
     c.close()
 
 
+@at_open_backends
 def test_a_server_takes_over_only_what_the_other_has_let_go(murder):
     """As XFER does: the old server deactivates the mailbox, the new one activates it."""
     a, b, admin = (Mupdate(murder, user) for user in ("backenda", "backendb", "admin"))

@@ -1,13 +1,15 @@
 """Login names are made canonical by LDAP (ldap_user_attribute), as at a Kolab site."""
 import contextlib
 import ssl
+import types
 
 import pytest
 
 import scratch
+from fixtures import at_open_backends, murder_for_logins as site  # noqa: F401
 from imap_commands import no, ok
 from issuer import AUDIENCE, ISSUER, Authority, Key, claims, jwks, token
-from login import Client
+from login import WITH_SCRAM, Client
 from roost import PASSWORD, Murder, http, scram_line, status, wait_for
 from slapd import HAS_SLAPD, Slapd, entry, person
 from watched import problems
@@ -31,8 +33,8 @@ def bearer(site, user, authzid):
     return f"user={authzid}\1auth=Bearer {token(site.key, claims(user))}\1\1".encode()
 
 
-@pytest.fixture(scope="module")
-def site():
+def start_cluster(rules):
+    rules = rules and {**rules, "defaultdomain": None, "strict_accounts": None}  # as at a Kolab site
     directory, ca, signer = scratch.directory("roost-kolab."), Authority(), Key("EdDSA", "k")
     cert, key, _ = ca.issue(directory, "server", ["server"], addresses=["127.0.0.1"], client=False)
     tls = ssl.create_default_context(cafile=ca.write(directory + "/ca.pem"))
@@ -51,13 +53,13 @@ def site():
             "proxyservers": "frontend webmail", "login_delay_max_ms": 10, "tls_server_cert": cert, "tls_server_key": key,
             "tls_client_ca_file": directory + "/ca.pem", "tls_login_ca_file": directory + "/ca.pem",
             "oauth_issuer": ISSUER, "oauth_audience": AUDIENCE, "oauth_jwks_file": directory + "/jwks"}
-    s = Murder(users=[JOHN, MARY, "local", "webmail", "shared", "two", "climber", "thief@example.org"], limits=keys, sieve=True,
+    s = Murder(users=[JOHN, MARY, "local", "webmail", "shared", "two", "climber", "thief@example.org"], limits=keys, sieve=True, rules=rules,
                backends={"backenda": ["backenda1"], "backendb": ["backendb1"]})
     with open(s.users, "a") as f:
         f.write(scram_line("doe", "another"))
     s.mupdate.values["virtdomains"] = "userid"
     s.start()
-    s.add_frontend(keys)
+    s.add_frontend({**keys, **WITH_SCRAM})
     s.key, s.tls, s.slapd = signer, tls, slapd
     s.create_user(JOHN)
     with contextlib.closing(s.at("doe")) as c:
@@ -67,9 +69,8 @@ def site():
         assert c.login("doe") == "ok"
         c.raw.send('PUTSCRIPT "johns" "keep;"\r\n')
         assert c.line().startswith("OK")
-    yield s
-    s.slapd.stop()
-    s.stop()
+    s.companions.append(types.SimpleNamespace(close=slapd.stop))
+    return s
 
 
 def is_john(c):
@@ -107,16 +108,23 @@ def test_no_name_gets_a_second_inbox(site):
         assert c.auth("XOAUTH2", bearer(site, "claimer", "claimer"))[0] == "no", "two entries have this canonical name"
     for name in "stranger", "do*", "x)(uid=doe", "do\\65":
         assert login(site, "webmail", authzid=name) == "no", name
-    for name in "shared", "two", "climber", MARY:
+    for name in "shared", "two", "climber":
         assert login(site, name) == "no", name
     assert login(site, "doe", "another") == "no", "only the password of the canonical account opens it"
     assert login(site, "mary", authzid="doe") == "no"
     with contextlib.closing(site.raw().login("admin")) as c:
         mailboxes = {x.split()[-1].strip('"') for x in ok(c.cmd('LIST "" user/*')) if "\\Noselect" not in x}
-        assert mailboxes == {"user/" + JOHN, "user/john.doe/Box@example.org"}
+        assert mailboxes == {"user/john.doe", "user/john.doe/Box"}
     assert login(site, "local") == login(site, "admin", authzid="gone") == "ok"
 
 
+@at_open_backends
+def test_an_alias_cannot_take_a_canonical_name(site):
+    """With a default domain, the short name is looked up first, and finds only Mary's entry."""
+    assert login(site, MARY) == "no"
+
+
+@at_open_backends
 def test_no_token_leads_to_a_servers_account(site):
     with client(site, "backend-imap", context=site.tls) as c:
         for name in "backendb", "server":
@@ -127,14 +135,15 @@ def test_rights_use_canonical_names(site):
     with contextlib.closing(site.raw(site.frontends[0].imap).login("admin")) as c:
         for command in "CREATE team@example.org backenda", "SETACL team@example.org group:staff lrw", "SETACL team@example.org -doe w":
             ok(c.cmd(command))
-        assert f"-{JOHN} w" in ok(c.cmd("GETACL team@example.org"))[0]
+        assert "-john.doe w" in ok(c.cmd("GETACL team@example.org"))[0]
         with contextlib.closing(site.raw(site.frontends[0].imap).login("doe")) as john:
             wait_for(lambda: set("rw") & set(ok(john.cmd('MYRIGHTS "Shared Folders/team"'))[0].split()[-1]) == {"r"}, "the group's rights")
         assert no(c.cmd("SETACL team@example.org shared l")[1])
         ok(c.cmd("DELETEACL team@example.org -jd@example.org"))
-        assert JOHN not in ok(c.cmd("GETACL team@example.org"))[0]
+        assert "john.doe" not in ok(c.cmd("GETACL team@example.org"))[0]
 
 
+@at_open_backends
 def test_while_ldap_is_down(site):
     assert login(site, "doe") == "ok"
     site.slapd.stop()

@@ -7,8 +7,9 @@ import time
 
 import pytest
 
+from fixtures import at_open_backends, murder_for_logins as murder  # noqa: F401
 from login import WHERE, Client, b64, plain
-from roost import PASSWORD, Murder, metrics_of, processor_time, scram_line, wait_for
+from roost import OPEN_BACKENDS, PASSWORD, Murder, metrics_of, processor_time, scram_line, wait_for
 from slow_commands import ticks
 
 LIMITS = {"login_delay_ms": "100", "login_delay_max_ms": "400", "login_max_failures": "3", "login_trusted_networks": "127.0.0.1",
@@ -18,8 +19,8 @@ BY_ADDRESS_ONLY = {"login_account_failures": "0"}  # the tests share their accou
 addresses = (f"127.0.{a}.{b}" for a in range(1, 200) for b in range(1, 250))
 
 
-def start_cluster():
-    m = Murder(users=["fred", "bob"])
+def start_cluster(rules):
+    m = Murder(users=["fred", "bob"], rules=rules)
     for d in (m.mupdate, *m.members.values()):
         d.values.update(LIMITS)
     m.first.values.update(BY_ADDRESS_ONLY)
@@ -37,8 +38,8 @@ def strict():
     m.stop()
 
 
-def start_strict():
-    m = Murder(users=["fred"], limits={**STRICT, **BY_ADDRESS_ONLY})
+def start_strict(rules=None):
+    m = Murder(users=["fred"], limits={**STRICT, **BY_ADDRESS_ONLY}, rules=rules)
     m.mupdate.values.update(STRICT)
     m.start()
     m.add_frontend({**STRICT, **BY_ADDRESS_ONLY})
@@ -152,7 +153,7 @@ def test_others_are_served_while_one_waits(strict):
 @pytest.mark.real_time
 def test_others_are_served_while_a_costly_password_is_compared():
     """An account's line says how many hashes its password costs: they are not made on a loop."""
-    m = Murder(users=["fred"], loops=1)
+    m = Murder(users=["fred"], loops=1, site=False)
     with open(m.users, "a") as f:
         f.write(scram_line("heavy", PASSWORD, 300_000))
     m.start()
@@ -216,6 +217,7 @@ def test_the_log_has_a_line_for_programs_and_no_secrets(murder, where, source):
     assert "TopSecret" not in log_of(murder, where) and b64(b"TopSecret")[:10] not in log_of(murder, where)
 
 
+@at_open_backends
 def test_reasons(murder):
     c = Client(murder, "backend-imap", next(addresses))
     assert c.auth("PLAIN", b"bob\0fred\0" + PASSWORD.encode())[0] == "no"
@@ -228,6 +230,7 @@ def test_reasons(murder):
     assert "not one of lmtp_admins, admins or proxyservers" in log_of(murder, "frontend-lmtp")
 
 
+@at_open_backends
 def test_the_same_wrong_password_again_is_one_failure(murder, source):
     for _ in range(5):
         c = Client(murder, "backend-imap", source)
@@ -237,7 +240,8 @@ def test_the_same_wrong_password_again_is_one_failure(murder, source):
     assert not re.search(rf"address={source} user=fred .* of_address=2 ", log_of(murder, "backend-imap"))
 
 
-def test_where_a_proxy_has_logged_in_many_users_may_fail(strict, source):
+def test_where_a_proxy_has_logged_in_many_users_may_fail(source):
+    strict = start_strict(OPEN_BACKENDS)
     c = Client(strict, "backend-imap", source)
     assert c.auth("PLAIN", b"fred\0frontend\0" + PASSWORD.encode())[0] == "ok"
     c.close()
@@ -246,9 +250,11 @@ def test_where_a_proxy_has_logged_in_many_users_may_fail(strict, source):
     assert c.login("fred") == "ok"
     for x in c, *waiting:
         x.close()
+    strict.stop()
 
 
 @pytest.mark.parametrize("where", WHERE)
+@at_open_backends
 def test_who_is_not_there_is_not_told(murder, where):
     """SCRAM's salt is one's own and stays so, also on other machines with the same users_file; the answers are the same."""
     salts = {}

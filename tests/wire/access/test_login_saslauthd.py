@@ -8,8 +8,9 @@ import threading
 import pytest
 
 import scratch
-from login import Client, plain
-from roost import PASSWORD, Murder, metrics_of, scram_line, wait_for
+from fixtures import at_open_backends, murder_for_logins as place  # noqa: F401
+from login import WITH_SCRAM, Client, plain
+from roost import OPEN_BACKENDS, PASSWORD, Murder, metrics_of, scram_line, wait_for
 from saslauthd import Fake
 
 WHERE = ["backend-imap", "backend-pop3", "frontend-imap", "frontend-pop3"]
@@ -17,14 +18,14 @@ FAST = {"login_delay_ms": "5", "login_delay_max_ms": "10", "login_max_failures":
 
 
 class Place:
-    def __init__(self, timeout_ms=1000):
+    def __init__(self, rules, timeout_ms=1000):
         self.dir = scratch.directory("roost-saslauthd.")
         self.path = self.dir + "/mux"
         self.fake = Fake(self.path)
         self.values = {"sasl_pwcheck_method": "saslauthd", "sasl_saslauthd_path": self.path, "login_check_timeout_ms": timeout_ms,
                        "proxyservers": "frontend gone", **FAST}
-        self.m = Murder(users=["bob"], limits=self.values).start()
-        self.m.add_frontend(self.values)
+        self.m = Murder(users=["bob"], limits=self.values, rules=rules).start()
+        self.m.add_frontend({**self.values, **WITH_SCRAM})
         for u in ("fred", "bob"):  # fred has no account in users_file
             self.m.create_user(u)
 
@@ -33,17 +34,14 @@ class Place:
         self.fake.stop()
 
 
-@pytest.fixture(scope="module")
-def place():
-    p = Place()
-    yield p
-    p.stop()
+def start_cluster(rules):
+    return Place(rules)
 
 
 @pytest.fixture(scope="module")
 def patient():
     """Daemons that wait for saslauthd longer than any test lasts."""
-    p = Place(600000)
+    p = Place(OPEN_BACKENDS, 600000)
     yield p
     p.stop()
 
@@ -109,11 +107,13 @@ def test_daemons_are_nobody_s_but_the_file_s(place, where):
 
 def test_a_realm_stands_behind_the_last_at(place):
     place.fake.behave = lambda *question: b"NO"
-    c = Client(place.m, "frontend-imap")
+    front = place.m.add_frontend({**place.values, "virtdomains": "off"})
+    c = Client(place.m, "frontend-imap", port=front.imap)
     for name in ("fred@example.org", "a@b@c", "@x", "fred@"):
         assert c.login(name, "right") == "no"
     c.close()
     assert [(q[0], q[3]) for q in place.fake.asked] == [("fred", "example.org"), ("a@b", "c"), ("", "x"), ("fred", "")]
+    assert place.m.frontends.pop().stop() == 0
 
 
 def test_any_octets_of_a_password_and_long_ones(place):
@@ -186,6 +186,7 @@ def test_many_ask_a_silent_one(place):
     assert int(re.search(r"^roost_login_unavailable_total (\d+)", text, re.M)[1]) >= 30
 
 
+@at_open_backends
 def test_without_a_socket(place):
     hidden = place.path + ".away"
     os.rename(place.path, hidden)
@@ -213,7 +214,7 @@ def test_debian_s_saslauthd():
     program = shutil.which("saslauthd", path="/usr/sbin:/usr/bin")
     if program is None or os.geteuid() != 0:
         pytest.skip("saslauthd is not there, or may not run")
-    m = Murder(users=["fred"], limits=FAST).start()
+    m = Murder(users=["fred"], limits=FAST, rules=OPEN_BACKENDS).start()
     m.create_user("fred")
     run = scratch.directory("roost-mux.")
     daemons = os.path.join(run, "users")

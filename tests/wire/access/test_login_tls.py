@@ -13,8 +13,9 @@ import pytest
 from OpenSSL import SSL
 
 import scratch
+from fixtures import at_open_backends, murder_for_logins as place  # noqa: F401
 from issuer import Authority
-from login import WHERE, Client, port_of
+from login import WHERE, WITH_SCRAM, Client, port_of
 from roost import PASSWORD, Murder, free_port, wait_for
 
 FAST = {"login_delay_ms": "5", "login_delay_max_ms": "10", "login_max_failures": "1000"}
@@ -24,7 +25,7 @@ POP3_SECOND_TRY = f"USER fred\r\nPASS wrong\r\nUSER fred\r\nPASS {PASSWORD}\r\nS
 
 
 class Place:
-    def __init__(self):
+    def __init__(self, rules):
         self.dir = scratch.directory("roost-tls.")
         self.ca, self.other = Authority(), Authority("another CA")
         self.ca_file = self.ca.write(os.path.join(self.dir, "ca.pem"))
@@ -40,11 +41,11 @@ class Place:
         self.logins = os.path.join(self.dir, "login-ca.pem")
         self.ca.write(self.logins, self.ca.revoke(self.certificates["revoked"][2]))
         self.values = {"tls_server_cert": cert, "tls_server_key": key, "tls_login_ca_file": self.logins, **FAST}
-        self.m = Murder(users=["fred", "bob", "mail-fred"], limits=self.values, sieve=True)
+        self.m = Murder(users=["fred", "bob", "mail-fred"], limits=self.values, sieve=True, rules=rules)
         self.m.mupdate.values.update(self.values)
         self.m.first.values.update({"imaps_listen": f"127.0.0.1:{free_port()}", "pop3s_listen": f"127.0.0.1:{free_port()}"})
         self.m.start()
-        self.m.add_frontend({**self.values, "imaps_listen": f"127.0.0.1:{free_port()}", "pop3s_listen": f"127.0.0.1:{free_port()}"})
+        self.m.add_frontend({**self.values, **WITH_SCRAM, "imaps_listen": f"127.0.0.1:{free_port()}", "pop3s_listen": f"127.0.0.1:{free_port()}"})
         for u in ("fred", "bob", "mail-fred"):
             self.m.create_user(u)
 
@@ -66,11 +67,8 @@ class Place:
         self.m.stop()
 
 
-@pytest.fixture(scope="module")
-def place():
-    p = Place()
-    yield p
-    p.stop()
+def start_cluster(rules):
+    return Place(rules)
 
 
 # ---- EXTERNAL ----
@@ -189,6 +187,7 @@ def test_not_without_tls(place, where):
     c.close()
 
 
+@at_open_backends
 def test_nobody_by_that_name(place):
     """The certificate is enough: its name needs no account in users_file, as little as a mailbox."""
     assert external(place, "backend-imap", "long") == (True, "ok")
@@ -221,6 +220,7 @@ def test_resumed_sessions_prove_the_same(place):
 
 
 @pytest.mark.smoke
+@at_open_backends
 def test_a_certificate_is_revoked_while_the_daemon_runs(place):
     assert external(place, "backend-imap", "late") == (True, "ok")
     place.ca.write(place.logins, place.ca.revoke(place.certificates["revoked"][2], place.certificates["late"][2]))
@@ -229,6 +229,7 @@ def test_a_certificate_is_revoked_while_the_daemon_runs(place):
     assert external(place, "backend-imap", "fred") == (True, "ok")
 
 
+@at_open_backends
 def test_the_log_names_the_mechanism(place):
     assert external(place, "backend-imap", "fred", b"bob")[1] == "no"
     assert re.search(r'login\.attempt\.refused .*user=fred mechanism=EXTERNAL reason=authorization .*why="may not act as bob"', place.log("backend-imap"))

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 import scratch
+from fixtures import at_open_backends, murder_for_logins as place  # noqa: F401
 from issuer import AUDIENCE, ISSUER, Authority, Key, Server, claims, hmac_with, jwks, token
 from login import Client, port_of
 from roost import Murder, SeparatedFrontend, metric, metrics_of, reload, wait_for
@@ -24,7 +25,7 @@ FAST = {"login_delay_ms": "5", "login_delay_max_ms": "20", "login_max_failures":
 class Place:
     """A backend that has the issuer's keys in a file, a frontend that asks for them and asks the issuer about other tokens."""
 
-    def __init__(self):
+    def __init__(self, rules):
         self.dir = scratch.directory("roost-issuer.")
         self.keys = [Key("RS256", "r1"), Key("ES256", "e1"), Key("EdDSA", "d1")]
         self.forged = Key("RS256", "r1")
@@ -39,7 +40,8 @@ class Place:
         self.on_frontend = {**common, "oauth_jwks_url": self.issuer.url + "/jwks", "oauth_jwks_refresh_s": "1", "oauth_ca_file": self.issuer.ca,
                             "oauth_introspection_url": self.issuer.url + "/introspect", "oauth_client_id": "mail server",
                             "oauth_client_secret": "s3:cret", "oauth_cache_s": "2", "oauth_username_domain": "example.org"}
-        self.m = Murder(users=["fred", "bob"], limits={**common, "oauth_jwks_file": self.file}, sieve=True)
+        rules = rules and {**rules, "virtdomains": None, "defaultdomain": None}  # a default domain would do the work of oauth_username_domain
+        self.m = Murder(users=["fred", "bob"], limits={**common, "oauth_jwks_file": self.file}, sieve=True, rules=rules)
         self.m.start()
         self.m.add_frontend(self.on_frontend)
         for u in ("fred", "bob", "tess"):  # tess has no account in users_file
@@ -68,11 +70,8 @@ class Place:
         self.issuer.stop()
 
 
-@pytest.fixture(scope="module")
-def place():
-    p = Place()
-    yield p
-    p.stop()
+def start_cluster(rules):
+    return Place(rules)
 
 
 def bearer(t, user=""):
@@ -102,13 +101,13 @@ def test_a_right_token_logs_in(place, where, kind):
     assert try_token(place, where, token(place.keys[kind], claims("tess")), "tess")[0] == "ok", "an account in users_file is not needed"
 
 
-def test_who_it_is(place):
-    for where in ("backend-imap", "frontend-imap"):
-        c = Client(place.m, where)
-        assert c.auth("OAUTHBEARER", bearer(token(place.keys[1], claims())))[0] == "ok"
-        assert c.raw.cmd("SELECT INBOX")[1].startswith("OK")
-        assert c.raw.cmd("GETACL INBOX")[0][0].startswith("* ACL INBOX fred l")
-        c.close()
+@pytest.mark.parametrize("where", ["backend-imap", "frontend-imap"])
+def test_who_it_is(place, where):
+    c = Client(place.m, where)
+    assert c.auth("OAUTHBEARER", bearer(token(place.keys[1], claims())))[0] == "ok"
+    assert c.raw.cmd("SELECT INBOX")[1].startswith("OK")
+    assert c.raw.cmd("GETACL INBOX")[0][0].startswith("* ACL INBOX fred l")
+    c.close()
 
 
 @pytest.mark.parametrize("where", WHERE)
@@ -184,6 +183,7 @@ def test_a_token_is_for_whom_it_names(place, where):
         assert try_token(place, where, token(place.keys[1], claims(name)))[0] == "no", "no issuer makes administrators or daemons"
 
 
+@at_open_backends
 def test_a_domain_is_cut_off(place):
     t = token(place.keys[1], claims("fred@example.org"))
     assert try_token(place, "frontend-imap", t, "fred")[0] == "ok"
@@ -249,6 +249,7 @@ def test_an_office_whose_tokens_run_out_is_not_slowed_down(place):
     place.drop(front)
 
 
+@at_open_backends
 def test_a_file_of_keys_that_changes(place):
     new = Key("ES256", "e2")
     assert try_token(place, "backend-imap", token(new, claims()))[0] == "no"
@@ -335,6 +336,7 @@ def test_without_any_keys_nobody_can_say(place):
     place.drop(front)
 
 
+@at_open_backends
 def test_asking_the_issuer(place):
     place.known["opaque1"] = {"active": True, "preferred_username": "fred", "aud": AUDIENCE, "scope": "email x", "iss": ISSUER}
     place.known["opaque2"] = {**place.known["opaque1"], "scope": "x"}

@@ -11,7 +11,8 @@ from roost import PASSWORD, free_port, reload, wait_for
 
 
 def start_cluster():
-    return AliasSite(("fred", "bob", "mta")).open({"fred": "backenda"}, lmtp_admins="mta", max_connections_per_user=1)
+    rules = dict.fromkeys(["virtdomains", "defaultdomain", "strict_accounts"])  # so that it has no domain records
+    return AliasSite(("fred", "bob", "mta"), rules=rules).open({"fred": "backenda"}, lmtp_admins="mta", max_connections_per_user=1)
 
 
 @pytest.mark.smoke

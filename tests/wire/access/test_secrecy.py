@@ -8,11 +8,12 @@ import subprocess
 import pytest
 
 import released
+from fixtures import at_open_backends, murder_for_logins as cluster  # noqa: F401
 from imap_commands import messages, ok
 from lmtp_commands import post
-from login import Client, plain
+from login import WITH_SCRAM, Client, plain
 from managesieve import ManageSieve
-from roost import PASSWORD, ROOST, ROOT, Murder, Raw, scram_line, wait_for
+from roost import OPEN_BACKENDS, PASSWORD, ROOST, ROOT, Murder, Raw, scram_line, wait_for
 from saslauthd import Fake
 
 DOMAINS = {"virtdomains": "userid", "defaultdomain": "Main.test"}
@@ -26,7 +27,7 @@ ACCOUNTS = [*PEOPLE[:-1], "uwe@main.test", "root", "chief@north.test", "deputy@n
 def write_tool_config(m):
     m.tools = f"{m.dir}/tools.conf"
     keys = {"mupdate_server": "127.0.0.1", "mupdate_port": m.mupdate_port, "mupdate_authname": "admin", "mupdate_password": PASSWORD,
-            "users_file": m.users, **DOMAINS}
+            "users_file": m.users, **m.keys_of("commands"), **DOMAINS}
     with open(m.tools, "w") as f:
         f.writelines(f"{key}: {value}\n" for key, value in keys.items())
 
@@ -35,9 +36,9 @@ def tool(m, *words):
     return subprocess.run([ROOST, *words, "-C", m.tools], input=PASSWORD.encode() + b"\n", capture_output=True, timeout=60)
 
 
-@pytest.fixture(scope="module")
-def cluster():
-    m = Murder(users=ACCOUNTS, backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, partitions=["second"], sieve=True)
+def start_cluster(rules):
+    rules = rules and {**rules, "domain_admins_keep_names": None}  # an older site also lacks this key
+    m = Murder(users=ACCOUNTS, backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, partitions=["second"], sieve=True, rules=rules)
     with open(m.users, "a") as f:
         f.write(scram_line("admin@main.test", "another"))
     with open(f"{m.dir}/groups", "w") as f:
@@ -47,13 +48,14 @@ def cluster():
     for member in m.members.values():
         member.values.update(keys)
     m.start()
-    admin = m.raw(m.add_frontend(keys).imap).login("admin")
+    admin = m.raw(m.add_frontend({**keys, **WITH_SCRAM}).imap).login("admin")
+    write_tool_config(m)
+    for domain in "north.test", "south.test":
+        m.roost("domain", "create", domain, "-C", m.tools)
     for user in PEOPLE:
         ok(admin.cmd(f"CREATE user/{user} backenda!default"))
     admin.close()
-    write_tool_config(m)
-    yield m
-    m.stop()
+    return m
 
 
 @pytest.fixture(params=["backend", "frontend"])
@@ -147,6 +149,7 @@ def test_hidden_and_missing_mailboxes_get_the_same_answer(cluster, daemon, log_i
     assert answers(c, "mallory", hidden) == answers(c, "mallory", missing)
 
 
+@at_open_backends
 def test_a_domain_administrator_learns_nothing_about_other_domains(daemon, log_in):
     admin, deputy = log_in("admin"), log_in("deputy@north.test")
     admin.cmd("CREATE user/deputy@north.test backenda")
@@ -160,6 +163,26 @@ def test_a_domain_administrator_learns_nothing_about_other_domains(daemon, log_i
     assert listed(deputy, "DELETED*") == set()
 
 
+@pytest.mark.parametrize("role", ["frontend"])
+def test_the_names_of_users_show_a_domain_administrator_no_other_domain(cluster, daemon, log_in):
+    """CREATE succeeds for both names, with a folder in the administrator's own domain."""
+    def answers_for(user):
+        found = answers(deputy, "deputy@north.test", f"Other Users/{user}")
+        return {form: re.sub(r"MAILBOXID \S+", "", text) for form, text in found.items()}
+
+    def foreign_mailboxes():
+        return [line for line in cluster.roost("mailbox", "list").splitlines() if not line.startswith("north.test!")]
+
+    log_in("admin").cmd("CREATE user/deputy@north.test backenda")
+    post(daemon, "deputy@north.test")
+    deputy, before = log_in("deputy@north.test"), foreign_mailboxes()
+    assert listed(deputy) == {"INBOX", "Other Users", "Other Users/nina"}
+    for hidden, missing in ("sam@south.test", "pat@south.test"), ("uwe@main.test", "zoe@main.test"):
+        assert answers_for(hidden) == answers_for(missing)
+    assert foreign_mailboxes() == before
+
+
+@at_open_backends
 def test_a_domain_administrator_manages_the_domain(log_in):
     chief, admin = log_in("chief@north.test"), log_in("admin")
     for line in ("CREATE user/olaf", "CREATE user/olaf/a@b@north.test", "CREATE Notices@North.test", "SETACL Notices nina lri",
@@ -185,6 +208,7 @@ def test_whom_a_domain_administrator_may_act_as(cluster, role):
     assert acts_as(cluster, f"{role}-imap", "root", "sam@south.test"), "an administrator of the default domain administers all"
 
 
+@at_open_backends
 def test_a_domain_administrator_has_no_rights_in_the_cluster(cluster):
     for where in "mupdate", "frontend-lmtp":
         assert acts_as(cluster, where, "root", "")
@@ -306,7 +330,7 @@ def test_config_check_explains_the_admins(tmp_path):
 
 def test_data_under_names_that_were_allowed_before():
     """A backend without the default domain stores the same data as a version that took the two forms for two users."""
-    m = Murder(users=["vera@main.test", "bob"], limits={"virtdomains": "off"}).start()
+    m = Murder(users=["vera@main.test", "bob"], rules={**OPEN_BACKENDS, "virtdomains": None, "defaultdomain": None}).start()
     try:
         admin = m.raw().login("admin")
         for line in "CREATE user/vera", "CREATE user/vera/Old", "SETACL user/vera vera@main.test lrs", "SETACL user/vera/Old vera@main.test lrs":
@@ -329,7 +353,7 @@ def test_data_under_names_that_were_allowed_before():
 
 
 def test_seen_state_of_the_short_name_survives_the_transfer():
-    m = Murder(users=["vera@main.test", "vera"], limits={"virtdomains": "off"}).start()
+    m = Murder(users=["vera@main.test", "vera"], limits={"virtdomains": "off"}, site=False).start()
     try:
         admin = m.raw().login("admin")
         for line in "CREATE user/vera", "CREATE News", "SETACL News anyone lrsi", "APPEND News {3+}\r\nx\r\n":
@@ -353,7 +377,7 @@ def test_seen_state_of_the_short_name_survives_the_transfer():
 
 
 def test_saslauthd_may_know_either_form():
-    m = Murder(limits=DOMAINS)
+    m = Murder(limits=DOMAINS, site=False)
     saslauthd = Fake(f"{m.dir}/mux")
     saslauthd.behave = lambda name, password, service, realm: b"OK" if (name, realm) in {("kim", ""), ("lou", "main.test")} else b"NO"
     m.first.values.update(sasl_pwcheck_method="saslauthd", sasl_saslauthd_path=saslauthd.path)

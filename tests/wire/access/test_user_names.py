@@ -3,17 +3,17 @@ name with capitals before is still found."""
 import re
 import subprocess
 
-from fixtures import each_role as daemon  # noqa: F401
+from fixtures import at_open_backends, each_role as daemon, murder_for_logins as murder  # noqa: F401
 from imap_commands import messages, no, ok
 from lmtp_commands import post
-from login import Client, plain
+from login import WITH_SCRAM, Client, plain
 from pop3 import Pop3
 from roost import PASSWORD, ROOST, Murder, scram_line, wait_for
 
 
-def start_cluster():
+def start_cluster(rules):
     """Greta's mailboxes were made by a daemon that took names as they are written. Both of Carl and carl have an account."""
-    m = Murder(users=["mia", "Otto", "bob", "Carl", "carl"], limits={"username_tolower": "no", "autocreate": "yes"}).start()
+    m = Murder(users=["mia", "Otto", "bob", "Carl", "carl"], limits={"username_tolower": "no", "autocreate": "yes"}, rules=rules).start()
     with open(m.users, "a") as f:
         f.write(scram_line("greta", PASSWORD))
     for user in ("mia", "bob", "Greta", "Carl", "carl"):
@@ -26,7 +26,7 @@ def start_cluster():
     del m.first.values["username_tolower"]
     m.first.start()
     wait_for(lambda: m.imap("admin"), "the backend serves").logout()
-    m.add_frontend({"autocreate": "yes"})
+    m.add_frontend({"autocreate": "yes", **WITH_SCRAM})
     return m
 
 
@@ -110,6 +110,7 @@ def tool(murder, *words, text=""):
     return subprocess.run([ROOST, *words, "-C", murder.first.config], input=text, capture_output=True, text=True, timeout=60)
 
 
+@at_open_backends
 def test_tools(murder):
     r = tool(murder, "user", "add", "Fritz", text=PASSWORD + "\n")
     assert r.returncode == 0, r.stderr

@@ -36,7 +36,7 @@ def test_only_a_change_of_senders_is_recorded(site):
 def test_copies_of_mail_are_recorded(site, tmp_path):
     (tmp_path / "users").write_text(f"fred bob {PASSWORD}\n")
     for words in (("export", "fred", "--maildir", tmp_path / "mail"),
-                  ("import", f"imap://127.0.0.1:{site.first.imap}", "--no-tls", "--no-sieve", "--users", tmp_path / "users", "--state", tmp_path / "state"),
+                  ("import", f"imap://127.0.0.1:{site.frontends[0].imap}", "--no-tls", "--no-sieve", "--users", tmp_path / "users", "--state", tmp_path / "state"),
                   ("restore", "--user=fred", "--from", site.backup)):
         (entry,) = recorded(site, *words)
         assert (entry["operation"], entry["state"]) == (f"roost {words[0]}", "succeeded")

@@ -10,6 +10,7 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 
 from dns_site import DnsSite
+from fixtures import with_rules
 from roost import PASSWORD, ROOST, reload, wait_for
 from signed_dns import quoted
 
@@ -17,8 +18,8 @@ NAMING = {"virtdomains": "userid", "defaultdomain": "example.org"}
 
 
 @pytest.fixture(scope="module")
-def m():
-    m = DnsSite(limits=NAMING).open(**NAMING)
+def m(request):
+    m = DnsSite(limits=NAMING, rules=getattr(request, "param", None)).open(**NAMING)
     yield m
     m.close()
 
@@ -88,6 +89,7 @@ def test_a_new_key_signs_only_when_its_record_is_published(m):
     assert list(keys(m, "turn.example")) == ["active"]
 
 
+@with_rules({"strict_accounts": None}, "m")
 def test_a_domain_that_comes_with_its_first_user_gets_a_key(m):
     subprocess.run([ROOST, "user", "create", "ann@added.example", "-C", m.config], input=PASSWORD + "\n", text=True, check=True, timeout=90)
     assert_signs(m, "added.example", keys(m, "added.example")["active"])

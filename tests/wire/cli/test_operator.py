@@ -350,11 +350,11 @@ def test_tls(tmp_path):
         m.stop()
 
 
-def test_scram(backend):
+def test_scram(own):
     import base64
     import hashlib
     import hmac
-    c = backend.raw()
+    c = own().raw()
     c.line()
     nonce, bare = "abcdefgh", "n=fred,r=abcdefgh"
     c.send("a AUTHENTICATE SCRAM-SHA-256 " + base64.b64encode(("n,," + bare).encode()).decode() + "\r\n")

@@ -7,7 +7,6 @@ import time
 import pytest
 
 from roost import PASSWORD, ROOST, Murder, wait_for
-from tools import write_admin_config
 
 
 def start_cluster():
@@ -17,13 +16,11 @@ def start_cluster():
         m.add_frontend()
     for name in "fred", "ann.lee":
         m.create_user(name)
-    m.admin_conf = m.dir + "/admin.conf"
-    write_admin_config(m.admin_conf, m.mupdate_port)
     return m
 
 
 def session(m, *args):
-    return subprocess.run([ROOST, "session", *args, "-C", m.admin_conf], capture_output=True, text=True, timeout=60)
+    return subprocess.run([ROOST, "session", *args, "-C", m.config], capture_output=True, text=True, timeout=60)
 
 
 def imap(m, user, number=0):
@@ -94,10 +91,10 @@ def test_only_administrators_ask(m):
 def test_a_frontend_that_cannot_be_asked_is_named_and_the_others_are_asked(m):
     c = imap(m, "fred", 1)
     # Its accounts are others: the administrator's password is refused there.
-    m.frontends[0].values["admins"] = "somebody"
+    m.frontends[0].values.update(admins="somebody", command_accounts="somebody")
     m.frontends[0].stop()
     m.frontends[0].start()
-    wait_for(lambda: "frontend1" in subprocess.run([ROOST, "status", "-C", m.admin_conf], capture_output=True, text=True).stdout, "it is back")
+    wait_for(lambda: "frontend1" in subprocess.run([ROOST, "status", "-C", m.config], capture_output=True, text=True).stdout, "it is back")
     r = wait_for(lambda: (lambda r: r if r.returncode else None)(session(m, "list")), "the frontend refuses")
     assert r.returncode == 1 and f"127.0.0.1:{m.frontends[0].imap} says: NO" in r.stderr and "fred" in r.stdout, r
     c.logout()

@@ -25,7 +25,7 @@ def append(name, text="a"):
     return f'APPEND {name} "01-Feb-2011 10:00:00 +0000" {{{len(mail(text))}+}}\r\n{mail(text).decode()}'
 
 
-def from_server(murder, user, *more, password=PASSWORD):
+def from_server(murder, user, *more, password="secret"):
     return murder.roost("user", "compare", user, f"imap://127.0.0.1:{murder.first.imap}", "--sieve", f"127.0.0.1:{murder.first.sieve}", "--no-tls",
                         "--master", "admin", "--password-file", f"{murder.dir}/{password}", *more, status=None)
 

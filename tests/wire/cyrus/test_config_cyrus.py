@@ -124,7 +124,8 @@ def test_a_spool_is_left_alone(config, tmp_path, mark, below):
 @pytest.fixture(scope="module")
 def site():
     m = Murder(limits={"hashimapspool": "t", "sievedir": "/none", "sync_log": "on", "defaultacl": "fred lrsi anyone p",
-                       "expunge_mode": "semidelayed", "allowusermoves": "f", "autocreatequota": 500})
+                       "expunge_mode": "semidelayed", "allowusermoves": "f", "autocreatequota": 500}, site=False)
+    m.why_no_site = "it has the keys of Cyrus"
     m.first.values["lmtpsocket"] = m.dir + "/back"
     m.start()
     m.create_user("fred")

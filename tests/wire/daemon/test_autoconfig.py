@@ -73,7 +73,7 @@ def apple(front, address="fred@example.org"):
 
 
 def test_thunderbird(m):
-    host, user = "mail.example.org", "%EMAILLOCALPART%"
+    host, user = "mail.example.org", "%EMAILADDRESS%"
     assert thunderbird(m.front) == thunderbird(m.front, "/.well-known/autoconfig" + AUTOCONFIG + "?emailaddress=fred%40example.org") == [
         ("imap", host, str(m.imaps), "SSL", user), ("imap", host, str(m.front.imap), "STARTTLS", user), ("pop3", host, str(m.front.pop3), "STARTTLS", user),
         ("smtp", host, "465", "SSL", user), ("smtp", host, "587", "STARTTLS", user)]
@@ -86,7 +86,7 @@ def test_thunderbird(m):
 def test_outlook(m):
     host = "mail.example.org"
     assert outlook(m.front) == outlook(m.front, path="/AutoDiscover/AutoDiscover.XML", encoding="utf-16") == [
-        ("IMAP", host, str(m.imaps), "SSL", "fred"), ("POP3", host, str(m.front.pop3), "TLS", "fred"), ("SMTP", host, "465", "SSL", "fred")]
+        ("IMAP", host, str(m.imaps), "SSL", "fred@example.org"), ("POP3", host, str(m.front.pop3), "TLS", "fred@example.org"), ("SMTP", host, "465", "SSL", "fred@example.org")]
     assert b"<ErrorCode>601<" in discover(m.front, schema="mobilesync")[1]
     path = "/autodiscover/autodiscover.json/v1.0/fred@example.org?Protocol="
     assert json.loads(fetch(m.front, path + "Autodiscoverv1")[1])["Url"] == f"https://{host}:{m.front.https}/autodiscover/autodiscover.xml"
@@ -99,8 +99,8 @@ def test_apple(m):
     account, *others = profile["PayloadContent"]
     for payload, name in zip(others, ("CalDAV", "CardDAV"), strict=True):
         assert payload["PayloadType"] == f"com.apple.{name.lower()}.account"
-        assert [payload[name + k] for k in ("HostName", "Port", "UseSSL", "Username")] == ["mail.example.org", m.front.https, True, "fred"]
-    assert [account["IncomingMailServer" + k] for k in ("HostName", "PortNumber", "UseSSL", "Username")] == ["mail.example.org", m.imaps, True, "fred"]
+        assert [payload[name + k] for k in ("HostName", "Port", "UseSSL", "Username")] == ["mail.example.org", m.front.https, True, "fred@example.org"]
+    assert [account["IncomingMailServer" + k] for k in ("HostName", "PortNumber", "UseSSL", "Username")] == ["mail.example.org", m.imaps, True, "fred@example.org"]
     assert account["OutgoingMailServerPortNumber"] == 465 and not {"IncomingPassword", "OutgoingPassword"} & set(account)
     assert profile["PayloadUUID"] == apple(m.bare, "Fred@example.org")["PayloadUUID"]
     assert len({uuid.UUID(p["PayloadUUID"]) for p in (profile, account, *others, apple(m.front, "bob@example.org"))}) == 5
@@ -108,7 +108,7 @@ def test_apple(m):
 
 @pytest.mark.smoke
 def test_without_a_public_name_the_requests_host_is_used(m):
-    assert thunderbird(m.bare)[0] == ("imap", "127.0.0.1", str(m.bare.imap), "plain", "%EMAILLOCALPART%")
+    assert thunderbird(m.bare)[0] == ("imap", "127.0.0.1", str(m.bare.imap), "plain", "%EMAILADDRESS%")
     assert fetch(m.bare, AUTOCONFIG, Host="a&b'c")[0] == 400
     assert b"other.test" not in fetch(m.front, AUTOCONFIG, Host="other.test")[1]
 
@@ -116,7 +116,7 @@ def test_without_a_public_name_the_requests_host_is_used(m):
 @pytest.mark.smoke
 def test_public_ports_and_another_submission_server(m):
     reload(m.bare, public_ports="imaps=993 imap=0 pop3=0 submissions=0", submission_server="smtp.example.net")
-    assert outlook(m.bare) == [("IMAP", "127.0.0.1", "993", "SSL", "fred"), ("SMTP", "smtp.example.net", "587", "TLS", "fred")]
+    assert outlook(m.bare) == [("IMAP", "127.0.0.1", "993", "SSL", "fred@example.org"), ("SMTP", "smtp.example.net", "587", "TLS", "fred@example.org")]
     assert '"v=spf1 mx a:smtp.example.net ~all"' in roost("dns", "example.org", m.bare)
     reload(m.bare, public_ports=None, submission_server=None)
     for line in "public_ports: smtp=25", "public_name: mail.example.org:993":
@@ -125,12 +125,12 @@ def test_public_ports_and_another_submission_server(m):
         assert line.split()[0] in roost("config", "check", m.webroot / "bad.conf", status=1)
 
 
-def test_with_virtual_domains_the_login_is_the_address():
-    keys = {"virtdomains": "userid", "defaultdomain": "example.org"}
-    m = Murder(limits=keys).start()
-    front = m.add_frontend(keys, web=True)
-    assert {server[-1] for server in thunderbird(front)} == {"%EMAILADDRESS%"}
-    assert outlook(front, "ann@example.com")[0][-1] == apple(front, "ann@example.com")["PayloadContent"][0]["IncomingMailServerUsername"] == "ann@example.com"
+def test_without_virtual_domains_the_login_is_the_local_part():
+    m = Murder(rules={"virtdomains": None, "defaultdomain": None}).start()
+    front = m.add_frontend(web=True)
+    assert {server[-1] for server in thunderbird(front)} == {"%EMAILLOCALPART%"}
+    assert outlook(front, "ann@example.com")[0][-1] == apple(front, "ann@example.com")["PayloadContent"][0]["IncomingMailServerUsername"] == "ann"
+    assert "no domain yet" in m.roost("dns", status=1)
     m.stop()
 
 
@@ -138,8 +138,8 @@ def test_with_virtual_domains_the_login_is_the_address():
 def test_users_cannot_be_told_from_others_and_text_stays_text(m):
     assert discover(m.front, "fred@example.org")[1].replace(b"fred", b"nobody") == discover(m.front, "nobody@example.org")[1]
     local = "</string>&\"'+]]>é"
-    assert apple(m.front, local + "@example.org")["PayloadContent"][0]["IncomingMailServerUsername"] == local
-    assert outlook(m.front, "&lt;b&gt;&amp;@example.org")[0][-1] == "<b>&"
+    assert apple(m.front, local + "@example.org")["PayloadContent"][0]["IncomingMailServerUsername"] == local + "@example.org"
+    assert outlook(m.front, "&lt;b&gt;&amp;@example.org")[0][-1] == "<b>&@example.org"
 
 
 @pytest.mark.smoke
@@ -191,7 +191,7 @@ def test_https_serves_them_too(m):
 def test_dns_records(m, tmp_path):
     def dns(*words, **more):
         return roost("dns", *words, "-C", m.admin_config, env={**os.environ, "ROOST_CONFIG_DIR": str(tmp_path)}, **more)
-    assert "no domain yet" in dns(status=1) and "not a valid domain" in dns("a b", status=1)
+    assert "not a valid domain" in dns("a b", status=1)
     assert "There is no DKIM record" in dns("example.org")
     key = "v=DKIM1; k=rsa; p=" + "A" * 392
     (tmp_path / "dkim.txt").write_text(key + "\n")
@@ -209,7 +209,7 @@ def test_dns_records(m, tmp_path):
     assert re.findall('"(.*?)"', lines[2]) == [key[:255], key[255:]]
     for domain in "example.com", "bücher.example":
         roost("domain", "create", domain, "-C", m.admin_config)
-    assert {r["domain"] for r in json.loads(dns("--json"))["records"]} == {"example.com", "xn--bcher-kva.example"}
+    assert {r["domain"] for r in json.loads(dns("--json"))["records"]} == {"example.org", "example.com", "xn--bcher-kva.example"}
     served = Api(f"127.0.0.1:{m.bare.api}", basic("admin", PASSWORD)).get("/domains/example.com/dns")
     assert served["items"][0]["value"] == "10 mail.example.com." and "assume mail.DOMAIN" in served["notes"][0]
     assert "10 mail.example.net." in roost("dns", "example.net", m.bare)

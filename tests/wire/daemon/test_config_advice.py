@@ -11,7 +11,7 @@ def quiet():
     """Daemons that are not started, and that nobody else needs."""
     m = Murder()
     m.front = m.new_frontend("front", {
-        "member": "front", "configdirectory": m.dir + "/front", "users_file": m.users, "proxy_authname": "frontend",
+        "member": "front", "configdirectory": m.dir + "/front", "users_file": m.users, "admins": "admin", "proxy_authname": "frontend",
         "proxy_password": PASSWORD, "mupdate_authname": "frontend", "mupdate_password": PASSWORD,
         "mupdate_server": "127.0.0.1", "mupdate_port": m.mupdate_port, "imap_listen": f"127.0.0.1:{free_port()}"})
     yield m

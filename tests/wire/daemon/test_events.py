@@ -10,7 +10,7 @@ from event_receiver import Receiver, samples
 from issuer import Authority
 from local import Lmtp
 from pop3 import Pop3
-from roost import Murder, free_port, http, reload, wait_for
+from roost import Murder, free_port, http, reload, wait_for, without_own_labels
 
 pytestmark = pytest.mark.threads
 
@@ -224,16 +224,18 @@ def test_every_metric_has_help_and_type(murder):
     for d in murder.mupdate, murder.first, murder.front:
         page = http(d.values["admin_listen"], "/metrics")[1]
         assert re.sub(r"# HELP (\w+) .+\n# TYPE \1 \w+\n(\1(_bucket|_sum|_count)?[ {].*\n)+", "", page) == ""
-        assert re.search(rf'roost_build_info{{version="[\d.]+",role="{d.role}"}} 1', page)
+        assert re.search(rf'roost_build_info{{version="[\d.]+",role="{d.role}"}} 1', without_own_labels(page))
         assert abs(samples(d)["process_open_fds"] - len(os.listdir(f"/proc/{d.process.pid}/fd"))) < 10
         assert samples(d)["process_resident_memory_bytes"] > 1e6
 
 
 @pytest.mark.smoke
 def test_labels_are_added_on_request(murder, hook):
-    assert "roost_master" in samples(murder.first)
-    for d in murder.first, murder.mupdate:
-        reload(d, metrics_labels="yes")
-    assert all('{server="backenda",member="backenda1"' in name for name in samples(murder.first))
-    assert {'roost_directory_master{server="backenda",member="backenda1"}', 'process_max_fds{member="mupdate"}'} <= set(samples(murder.mupdate))
-    reload(murder.mupdate, metrics_labels=None)
+    def names(daemon):
+        return set(re.findall(r"(?m)^(\w.*) ", http(daemon.values["admin_listen"], "/metrics")[1]))
+
+    reload(murder.first, metrics_labels=None)
+    assert "roost_master" in names(murder.first)
+    reload(murder.first, metrics_labels="yes")
+    assert all('{server="backenda",member="backenda1"' in name for name in names(murder.first))
+    assert {'roost_directory_master{server="backenda",member="backenda1"}', 'process_max_fds{member="mupdate"}'} <= names(murder.mupdate)

@@ -12,7 +12,7 @@ from roost import PASSWORD, ROOST, Murder, Raw, free_port, http, wait_for
 
 def start_cluster():
     """Not started yet: a test changes what its backend listens at."""
-    m = Murder()
+    m = Murder(rules={"restrict_backends": None})  # it forbids allowplaintext_daemons
     m.mupdate.values["admin_listen"] = f"127.0.0.1:{free_port()}"
     return m
 

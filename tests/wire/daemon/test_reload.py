@@ -8,7 +8,7 @@ import pytest
 
 from issuer import Authority
 from login import Client
-from roost import PASSWORD, ROOST, Daemon, Murder, free_port, http, reload, wait_for
+from roost import OPEN_BACKENDS, PASSWORD, ROOST, Daemon, Murder, free_port, http, reload, wait_for, without_own_labels
 
 pytestmark = pytest.mark.threads
 
@@ -22,7 +22,7 @@ def certificate(path, days, name="roost"):
 
 
 def start_cluster():
-    m = Murder(users=["fred", "bob"])
+    m = Murder(users=["fred", "bob"], rules=OPEN_BACKENDS)  # fred becomes an administrator at each role
     certificate(m.dir + "/first", 30)
     tls = {"tls_server_cert": m.dir + "/first.pem", "tls_server_key": m.dir + "/first.key"}
     for d in m.mupdate, m.first:
@@ -128,7 +128,7 @@ def test_a_certificate_that_is_of_no_use_is_refused(murder, role):
     check = subprocess.run([ROOST, "config", "check", daemon.own_config()], capture_output=True, text=True, timeout=60, check=False)
     assert " warning tls.certificate.expires_soon " in check.stderr, check
     assert "other" in shown(murder, role)
-    metrics = http(daemon.values["admin_listen"], "/metrics")[1]
+    metrics = without_own_labels(http(daemon.values["admin_listen"], "/metrics")[1])
     assert re.search(r"^roost_tls_certificate_expires_seconds \d{10}$", metrics, re.M)
     for cert, key, reason in ("expired", "expired", "has expired"), ("first", "other", "other.key"), ("missing", "first", "missing.pem"):
         text = reload(daemon, tls_server_cert=f"{murder.dir}/{cert}.pem", tls_server_key=f"{murder.dir}/{key}.key")

@@ -7,7 +7,7 @@ import pytest
 
 from hosts import roost
 from imap_source import Source
-from roost import PASSWORD, ROOST, Daemon, Murder, free_port, scram_line, wait_for
+from roost import OPEN_BACKENDS, PASSWORD, ROOST, Daemon, Murder, free_port, scram_line, wait_for
 
 # Each differs from the one before it, so that the previous groups cannot pass for it.
 GROUPS = {
@@ -19,7 +19,7 @@ GROUPS = {
 
 @pytest.fixture(scope="module")
 def site():
-    m = Murder()
+    m = Murder(rules=OPEN_BACKENDS)  # the backend reads the users file
     m.groups = pathlib.Path(m.dir, "groups")
     m.groups.touch()
     m.first.values["groups_file"] = m.groups
@@ -36,7 +36,7 @@ def site():
 
 def test_accounts_survive_an_editor_and_a_change(site):
     site.imap("carol", " x#y ").logout()
-    roost("user", "passwd", "carol", "-C", site.first.config, input="other\n")
+    roost("user", "passwd", "carol", "-C", site.first.config, input="another-password\n")
     assert pathlib.Path(site.users).read_text().count("carol") == 1
     site.imap("fred").logout()
 

@@ -42,16 +42,16 @@ def ann(m):
 def test_changes_apply_to_an_open_connection(m, ann):
     """The frontend has a change when IMAP shows it."""
     assert [ask(ann, "ann").status for _ in range(3)] == [200] * 3
-    user(m, "passwd", "ann", text="second")
-    wait_for(lambda: m.imap("ann", "second", member=m.front), "the new password").logout()
-    assert (ask(ann, "ann").status, ask(ann, "ann", "second").status) == (401, 200)
+    user(m, "passwd", "ann", text="the-second-one")
+    wait_for(lambda: m.imap("ann", "the-second-one", member=m.front), "the new password").logout()
+    assert (ask(ann, "ann").status, ask(ann, "ann", "the-second-one").status) == (401, 200)
     wait_for(lambda: logged(m, "accepted", "ann") == 2, "one line for each password")
-    with m.imap("ann", "second", member=m.front) as imap:
+    with m.imap("ann", "the-second-one", member=m.front) as imap:
         user(m, "disable", "ann")
         assert imap.readline().startswith(b"* BYE")
         imap.state = "LOGOUT"
         imap.shutdown()
-    assert ask(ann, "ann", "second").status == 401
+    assert ask(ann, "ann", "the-second-one").status == 401
 
 
 def test_a_session_expires(m):

@@ -16,7 +16,8 @@ ORIGIN = "https://mail.example.org:8443"
 
 
 def start_cluster():
-    m = start_web_cluster(trusted_proxies=f"{PROXY} 10.0.0.0/8", public_name="mail.example.org", public_ports="https=8443", login_max_failures=3)
+    m = start_web_cluster(trusted_proxies=f"{PROXY} 10.0.0.0/8", public_name="mail.example.org", public_ports="https=8443", login_max_failures=3,
+                          privileged_networks="192.0.2.51")
     return m
 
 

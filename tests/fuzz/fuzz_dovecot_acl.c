@@ -1,7 +1,8 @@
 /* fuzz_dovecot_acl.c - the file dovecot-acl of a folder that is imported, as a user's own folder and as a shared one.
  *
  * Each resulting entry can be stored in an ACL. If the file has only Dovecot's own forms, the target also computes the
- * rights of several users as Dovecot does, and none of them may have more in Roost. */
+ * rights of several users as Dovecot does, and none of them may have more in Roost. If it only grants rights to
+ * users with plain names, they have the same rights in both. */
 #include "chars.h"
 #include "fuzz_files.h"
 #include "import_rights.h"
@@ -118,11 +119,25 @@ static struct bytes take_quoted(struct bytes *line, struct arena *a)
 	return arena_adopt(a, &text);
 }
 
-/* False: TEXT has a line whose meaning is not certain. */
-static bool rights_in_dovecot(const struct reader *r, struct bytes text, struct arena *a, acl_rights_t *rights_r)
+/* Such an entry needs no denial in Roost, so it cannot take rights from anybody. */
+static bool is_grant_to_plain_user(struct bytes identifier)
+{
+	if (!take_prefix(&identifier, "user=") || identifier.n == 0)
+		return false;
+	for (size_t i = 0; i < identifier.n; i++) {
+		if (identifier.p[i] < 'a' || identifier.p[i] > 'z')
+			return false;
+	}
+	return true;
+}
+
+/* False: TEXT has a line whose meaning is not certain. *IS_EXACT_R: Roost has no reason to give fewer rights. */
+static bool rights_in_dovecot(const struct reader *r, struct bytes text, struct arena *a, acl_rights_t *rights_r,
+                              bool *is_exact_r)
 {
 	struct ranked_rights granted = { 0 }, denied = { 0 };
 
+	*is_exact_r = true;
 	while (text.n > 0) {
 		struct bytes line = bytes_trim(fuzz_take_line(&text)), identifier;
 		struct ranked_rights entry, *sum;
@@ -133,6 +148,8 @@ static bool rights_in_dovecot(const struct reader *r, struct bytes text, struct 
 			identifier = take_quoted(&line, a);
 		else
 			(void)words_next(&line, &identifier);
+		if (!is_grant_to_plain_user(identifier))
+			*is_exact_r = false;
 		sum = take_prefix(&identifier, "-") ? &denied : &granted;
 		entry.rank = rank_for(r, identifier);
 		if (entry.rank == UNKNOWN_FORM || !read_rights(line, &entry.rights))
@@ -153,10 +170,15 @@ static void check_readers(struct bytes text, struct bytes acl, struct arena *a)
 	for (const struct reader *r = readers; r < readers + sizeof(readers) / sizeof(readers[0]); r++) {
 		const struct acl_groups groups = { .has = is_in_group, .arg = (void *)r };
 		const struct acl_user user = { bytes_of(r->new_name), config, &groups };
+		const acl_rights_t imported = acl_rights_of(acl, &user, false);
 		acl_rights_t allowed;
+		bool is_exact;
 
-		if (rights_in_dovecot(r, text, a, &allowed))
-			FUZZ_CHECK((acl_rights_of(acl, &user, false) & ~allowed) == 0);
+		if (!rights_in_dovecot(r, text, a, &allowed, &is_exact))
+			continue;
+		FUZZ_CHECK((imported & ~allowed) == 0);
+		if (is_exact)
+			FUZZ_CHECK(imported == allowed);
 	}
 }
 

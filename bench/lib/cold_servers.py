@@ -73,11 +73,12 @@ class Roost(Server):
     KINDS = {"*.pack": "messages", "*.sum": "summaries", "catalog/*": "catalog", "*.seg": "journal", "*.starts": "journal", "*.ckp": "checkpoints",
              "index/*": "index", "search/*": "search index", "journal/reserve": "reserves", "journal/spare": "reserves"}
 
-    def __init__(self, disk: Disk, users: list[str], executable: str, settings: dict[str, str]) -> None:
+    def __init__(self, disk: Disk, users: list[str], executable: str, settings: dict[str, str], site: bool = False) -> None:
+        """SITE: it has a new site's rules, for a caller that adds a frontend."""
         super().__init__(disk)
         self.users = users
         self.murder = Murder(users=users, notes_logins=True, limits={**SETTINGS, "partition-default": f"{disk.path}/roost", **settings},
-                             separated=layout.has_login_command(executable), site=False)
+                             separated=layout.has_login_command(executable), site=site, setup=executable)
         self.member = self.murder.first
         self.member.executable = self.murder.mupdate.executable = executable
         self.imap, self.lmtp = self.member.imap, self.member.lmtp

@@ -10,7 +10,6 @@ import dav_data
 from dav_client import Dav
 from jmap_costs import SETTINGS
 from roost import PASSWORD, ROOST, Murder, free_port, wait_for
-from tools import write_admin_config
 
 USER = "ann"
 IMPORT_BATCH = 10_000  # events in one file
@@ -50,12 +49,11 @@ class RoostServer:
         put_each(self.client(), count)
 
     def import_events(self, user: str, count: int) -> None:
-        config, path = self.cluster.dir + "/admin.conf", self.cluster.dir + "/events.ics"
-        write_admin_config(config, self.cluster.mupdate_port)
+        path = self.cluster.dir + "/events.ics"
         for first in range(0, count, IMPORT_BATCH):
             with open(path, "wb") as f:
                 f.write(dav_data.calendar_file(range(first, min(first + IMPORT_BATCH, count))))
-            subprocess.run([ROOST, "calendar", "import", user, "Default", path, "-C", config], stdout=subprocess.DEVNULL, check=True)
+            subprocess.run([ROOST, "calendar", "import", user, "Default", path, "-C", self.cluster.config], stdout=subprocess.DEVNULL, check=True)
 
     def restart(self) -> None:
         for member in self.cluster.members.values():

@@ -16,7 +16,7 @@ import filled
 from local import Lmtp
 from mupdate import Mupdate, join
 from registry import Registry, request
-from roost import PASSWORD, Daemon, Murder, processor_time, scram_line, status
+from roost import PASSWORD, Daemon, Murder, is_sealing, processor_time, scram_line, status
 from scale_site import PATIENCE_S, kilobytes, logged, login, timed, until
 
 Figures = dict[str, float]
@@ -119,6 +119,7 @@ class Cluster(Murder):
         with contextlib.suppress(AssertionError):  # a long list takes more time than a test waits
             self.add_frontend(self.VALUES)
         logged(self.frontends[0], "frontend.list.complete", 0)
+        until(self.frontends[0], lambda: is_sealing(status(self.frontends[0])), "the backends are restricted")
         logged(self.mupdate, "directory.accounts.scanned", self.mupdate.said)
         until(self.first, lambda: status(self.first)["registry_journaled"], "the accounts are journaled")
         until(self.mupdate, self.is_idle, "the mupdate server and the frontend are idle")

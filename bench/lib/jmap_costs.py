@@ -122,6 +122,7 @@ def idle_memory(corpus: list[bytes], a: argparse.Namespace) -> dict[str, Pair]:
 def with_frontend(roost: cold_servers.Roost) -> Iterator[Daemon]:
     with roost.running():
         front = roost.murder.add_frontend(SETTINGS, web=True)
+        roost.imap = front.imap  # users cannot log in at a site's backend
         try:
             yield front
         finally:
@@ -146,7 +147,7 @@ def cold_reads(corpus: list[bytes], a: argparse.Namespace) -> dict[str, Pair]:
     cold_disk.make_mounts_private()
     with tempfile.TemporaryDirectory(prefix="roost-jmap.", dir="/var/tmp") as top:
         disk = cold_disk.Disk(pathlib.Path(top), (8 << 30) + a.messages * (32 << 10), read_ahead_kb=128)
-        roost = cold_servers.Roost(disk, [user_name(user) for user in sizes], os.path.abspath(ROOST), {"search_index": "no"})
+        roost = cold_servers.Roost(disk, [user_name(user) for user in sizes], os.path.abspath(ROOST), {"search_index": "no"}, site=True)
         with with_frontend(roost) as front:
             for user, size in sizes.items():
                 fill(roost.imap, user_name(user), PASSWORD, corpus, size)

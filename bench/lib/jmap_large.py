@@ -30,8 +30,8 @@ def cost_ms(master: Daemon, task: Callable[[], object]) -> float:
 class Reader:
     """A user with SIZE messages in the inbox."""
 
-    def __init__(self, master: Daemon, front: Daemon, name: str, corpus: list[bytes], size: int) -> None:
-        fill(master.imap, name, PASSWORD, corpus, size)
+    def __init__(self, front: Daemon, name: str, corpus: list[bytes], size: int) -> None:
+        fill(front.imap, name, PASSWORD, corpus, size)
         self.front, self.name, self.size, self.rng = front, name, size, random.Random(1)
         self.jmap = Jmap(front.http, name, PASSWORD)
         self.inbox = self.jmap.inbox()
@@ -83,7 +83,7 @@ def crowded_cache(corpus: list[bytes], a: argparse.Namespace) -> dict[str, Pair]
     sizes = {"large": a.large, "usual": USUAL, **dict.fromkeys(OTHERS, USUAL)}
     costs, rounds = {name: [0.0, 0.0] for name in tasks}, 5 * a.rounds
     with cluster(list(sizes), keys={**QUIET, "pack_cache": "16M", "jmap_cache": str(USUAL * CACHE_BYTES_PER_MESSAGE)}) as (m, front):
-        readers = [Reader(m.first, front, name, corpus, size) for name, size in sizes.items()]
+        readers = [Reader(front, name, corpus, size) for name, size in sizes.items()]
         for _ in range(rounds):
             for name, (prepare, task) in tasks.items():
                 for number, reader in enumerate(readers[:2]):
@@ -100,7 +100,7 @@ def further_pages(corpus: list[bytes], a: argparse.Namespace) -> dict[str, Pair]
     """Each page follows a change of a flag, or a delivery."""
     figures: dict[str, Pair] = {}
     with cluster(["large"], keys=QUIET) as (m, front):
-        reader = Reader(m.first, front, "large", corpus, a.large)
+        reader = Reader(front, "large", corpus, a.large)
         imap = Client(front.imap, "large", PASSWORD)
         imap.cmd("SELECT INBOX")
         for order, has_new_mail in [*((order, False) for order in ORDERS), ("subject", True)]:

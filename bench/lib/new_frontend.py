@@ -9,7 +9,7 @@ import filled
 from lmtp_commands import deliver
 from lmtp_commands import say as lmtp
 from registry import Registry
-from restart import register_servers
+from restart import FILLER_RULES, register_servers
 from roost import PASSWORD, Daemon, Murder, Raw, processor_time, scram_line, status, wait_for
 
 SETTINGS = {"index_map_size": filled.MAP_SIZE, "log_level": "info"}
@@ -123,7 +123,7 @@ def report(m: Murder, name: str, say: Callable[..., None]) -> None:
 
 
 def measure(count: int, accounts: int, say: Callable[..., None]) -> None:
-    m = Murder(users=(), limits=SETTINGS)
+    m = Murder(users=(), limits=SETTINGS, rules=FILLER_RULES)
     try:
         prepare(m, count, accounts)
         report(m, f"{count:,} mailboxes, {accounts:,} accounts", say)

@@ -9,8 +9,8 @@ import time
 from typing import Any, Callable
 
 import filled
-from mupdate import Directory, Mupdate, join
-from roost import PASSWORD, Daemon, processor_time, scram_line, wait_for
+from mupdate import Mupdate, join
+from roost import PASSWORD, Daemon, Murder, processor_time, scram_line, wait_for
 from scale_site import logged, until
 from streams import activate
 
@@ -18,9 +18,11 @@ LOAD_CLIENTS = 19
 MISSED = 100  # changes that the load clients lack at each restart
 OUTAGE_S = 3  # the frontends' pauses have reached their maximum by then
 ROUNDS = 3
+# The restriction waits for a report from every server, and those that only fill the directory never run.
+FILLER_RULES = {"restrict_backends": None}
 
 
-def start_load(d: Directory, mode: str, *options: str) -> subprocess.Popen:
+def start_load(d: Murder, mode: str, *options: str) -> subprocess.Popen:
     return subprocess.Popen([filled.LOAD, mode, "--to", f"127.0.0.1:{d.mupdate_port}", "--user", f"frontend:{PASSWORD}", *options], stdout=subprocess.PIPE)
 
 
@@ -31,11 +33,11 @@ def result(load: subprocess.Popen) -> dict[str, Any]:
     return json.loads(out)
 
 
-def admin(d: Directory) -> Mupdate:
+def admin(d: Murder) -> Mupdate:
     return until(d.mupdate, lambda: Mupdate(d, "admin"), "the mupdate server serves")
 
 
-def register_servers(d: Directory) -> None:
+def register_servers(d: Murder) -> None:
     """Give each server a term, or the frontend would take its name for a host. The restart forgets the members' addresses."""
     admin(d).close()
     for i in range(filled.SERVERS):
@@ -52,7 +54,7 @@ def received_bytes(front: Daemon, port: int) -> int:
     return max(int(n) for n in re.findall(rf"pid={front.process.pid},.* bytes_received:(\d+)", sockets))
 
 
-def one_restart(d: Directory, front: Daemon, position: str) -> dict[str, Any]:
+def one_restart(d: Murder, front: Daemon, position: str) -> dict[str, Any]:
     c = admin(d)
     activate(c, (f"user.missed{i}" for i in range(MISSED)), position, "filler0!default")
     c.close()
@@ -72,7 +74,7 @@ def one_restart(d: Directory, front: Daemon, position: str) -> dict[str, Any]:
             "bytes": max(r["bytes"], sum(received_bytes(daemon, d.mupdate_port) for daemon in front.daemons())), "cpu": processor_time(d.mupdate)}
 
 
-def report(d: Directory, name: str, say: Callable[..., None]) -> None:
+def report(d: Murder, name: str, say: Callable[..., None]) -> None:
     register_servers(d)
     admin(d).close()
     first = result(start_load(d, "position"))
@@ -96,7 +98,8 @@ def report(d: Directory, name: str, say: Callable[..., None]) -> None:
 
 def measure(store: str, count: int, say: Callable[..., None]) -> None:
     servers = [f"filler{i}" for i in range(filled.SERVERS)]
-    d = Directory(index_map_size=filled.MAP_SIZE, log_level="info", servers=" ".join(servers))
+    d = Murder(users=(), rules=FILLER_RULES)
+    d.mupdate.values.update(index_map_size=filled.MAP_SIZE, log_level="info", servers=" ".join(servers))
     with open(d.users, "a") as f:
         f.writelines(scram_line(server, PASSWORD) for server in servers)
     etcd = filled.filled_etcd(count) if store == "etcd" else None

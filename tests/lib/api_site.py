@@ -7,9 +7,10 @@ from roost import PASSWORD, Murder, Raw, free_port, wait_for
 DOMAINS = {"virtdomains": "userid", "defaultdomain": "example.org", "login_delay_ms": 0}
 
 
-def start(users=(), notes_logins=False):
+def start(users=(), notes_logins=False, rules=None):
     """`admin` is the cluster's administrator, `one` and `two` are those of the domains, and `m` has the daemons. USERS are only in users_file."""
-    m = Murder(users=users, backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits=DOMAINS, sieve=True, notes_logins=notes_logins).start()
+    m = Murder(users=users, backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits=DOMAINS, sieve=True, notes_logins=notes_logins,
+               rules=rules).start()
     front = m.add_frontend({**DOMAINS, "dns_resolver": f"127.0.0.1:{free_port()}"}, web=True)  # no query leaves this host
     site = types.SimpleNamespace(m=m, front=front, address=f"127.0.0.1:{front.api}", user_address=f"127.0.0.1:{front.http}")
     site.admin = admin = Api(site.address, basic("admin", PASSWORD))

@@ -18,7 +18,6 @@ import jmap
 from postfix_queue import PostfixQueue
 from registry import connect, request, wait_for_copies
 from roost import PASSWORD, ROOST, Murder, free_port, metric, scram_line, status, wait_for, wait_for_level
-from tools import write_admin_config
 
 ANN, BOSS = "ann@one.example", "boss@one.example"
 HASH = scram_line("", PASSWORD).strip()[1:]
@@ -50,7 +49,6 @@ class Site:
         files = {name: text.decode() if isinstance(text, bytes) else text for name, text in files.items()}
         for name, text in files.items():
             (self.dir / name).write_text(text)
-        write_admin_config(self.dir / "admin.conf", self.m.mupdate_port)
         self.values = {**files, "key": json.dumps(key), "n": 0, "page": page, "ann": ANN, "filler": filler(1), "hash": HASH, "password": PASSWORD,
                        "dir": self.dir, "member": self.m.first.config, "mupdate": self.m.mupdate.config}
 
@@ -127,7 +125,7 @@ class Site:
         return True, ""
 
     def command(self, words):
-        done = subprocess.run([ROOST, *words, *([] if "-C" in words else ["-C", self.dir / "admin.conf"])], input=HASH.encode() + b"\n", capture_output=True,
+        done = subprocess.run([ROOST, *words, *([] if "-C" in words else ["-C", self.m.config])], input=HASH.encode() + b"\n", capture_output=True,
                               timeout=self.patience)
         return done.returncode == 0, done.stdout + done.stderr if done.returncode else done.stdout
 

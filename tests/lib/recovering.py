@@ -27,8 +27,9 @@ def paused(daemon):
 class Site(Administered):
     """Two servers of one member, "a" and "b", with the partitions "default" and "slow"; and a frontend. SERVERS adds or replaces servers."""
 
-    def __init__(self, users, sieve=False, **servers):
-        self.m = Murder(users=users, backends={"backenda": ["a"], "backendb": ["b"], **servers}, partitions=("slow",), loops=1, sieve=sieve)
+    def __init__(self, users, sieve=False, rules=None, **servers):
+        self.m = Murder(users=users, backends={"backenda": ["a"], "backendb": ["b"], **servers}, partitions=("slow",), loops=1, sieve=sieve,
+                        rules=rules)
         self.a, self.b = self.m.members["a"], self.m.members["b"]
         self.config = self.m.config
 

@@ -59,7 +59,7 @@ class Pushes(PushService):
 class Site(PolicyCluster):
     """A pair, two frontends, and, if slapd is installed, an LDAP server whose filter accepts only the entries with the title "active"."""
 
-    def __init__(self):
+    def __init__(self, rules=None):
         self.files = scratch.directory("roost-revocation.")
         self.slapd = HAS_SLAPD and Slapd("dbnosync\nmoduleload ppolicy", entries=[person("nobody")])
         self.pushes, self.saslauthd = Pushes(self.files), saslauthd.Fake(self.files + "/mux")
@@ -68,7 +68,8 @@ class Site(PolicyCluster):
         pathlib.Path(self.files, "jwks").write_text(issuer.jwks(self.provider.key))
         os.mkdir(self.files + "/tls")
         cert, key = certificate(self.files + "/tls")
-        super().__init__({"backenda": ["backenda1", "backenda2"]}, **self.pushes.values, tls_server_cert=cert, tls_server_key=key, tls_client_ca_file=cert,
+        super().__init__({"backenda": ["backenda1", "backenda2"]}, rules=rules, **self.pushes.values,
+                         tls_server_cert=cert, tls_server_key=key, tls_client_ca_file=cert,
                          tls_login_ca_file=self.authority.write(self.files + "/ca"), oauth_jwks_file=self.files + "/jwks", oauth_issuer=issuer.ISSUER,
                          oauth_audience=issuer.AUDIENCE, sasl_pwcheck_method="saslauthd", sasl_saslauthd_path=self.saslauthd.path, login_delay_ms=0,
                          login_trusted_networks="127.0.0.1 192.0.2.0/24", login_max_failures=100, max_connections_per_user=200, loops=2)
@@ -206,7 +207,7 @@ WAYS = []
 
 def way(service, form, kinds, is_direct=False, name=None):
     """FORM is "session", "cookie", "ticket", "token", "subscription", "feed", or "request" if each request carries the credential. KINDS are the credentials
-    with which it works, or "another's". IS_DIRECT: it leads to the master, and not to a frontend."""
+    with which it works, or "another's". IS_DIRECT: it leads to the master, and not to a frontend, so it needs OPEN_BACKENDS."""
     def register(function):
         WAYS.append(Way(name or function.__name__, service, form, kinds, is_direct, function))
         return function

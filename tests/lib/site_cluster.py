@@ -5,8 +5,8 @@ from roost import Murder, wait_for
 
 
 class Site(Murder):
-    def __init__(self, users, limits=None):
-        super().__init__(users, {"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits, loops=1, sieve=True)
+    def __init__(self, users, limits=None, rules=None):
+        super().__init__(users, {"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits, loops=1, sieve=True, rules=rules)
 
     login = Murder.at
 

@@ -58,7 +58,7 @@ def test_a_forgotten_server_quarantines_the_inbox_of_a_reused_name(s):
 
 
 def test_an_old_inbox_without_a_stamp_is_not_renamed_but_quarantined():
-    s = Site(["ann"], backendc=["c"])
+    s = Site(["ann"], rules={"restrict_backends": None}, backendc=["c"])  # that key needs accounts
     s.m.expect_event("driver.mailbox.conflict")
     s.m.mupdate.values["new_servers_wait"] = "yes"  # without backendc there are no accounts yet, and so no stamps
     try:

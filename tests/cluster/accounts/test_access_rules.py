@@ -1,5 +1,6 @@
 """Rules that hold in every way in: groups, disabled accounts, fellow administrators, application passwords and odd names."""
 import contextlib
+import re
 
 import pytest
 
@@ -132,6 +133,7 @@ def test_a_leavers_queued_mail_stays_and_an_alias_passes_new_mail_on(m, keep):
 
 def test_a_suspended_domain_sends_nothing_and_loses_nothing(m, keep):
     name, master = "ann@unpaid.example", m.members["backenda1"]
+    m.roost("domain", "create", "unpaid.example")
     m.roost("user", "create", name, "backenda", text=PASSWORD + "\n")
     s, postman = Sender(m, keep(Client(m.front, name))), keep(m.new_user())
     s.to = "unpaid@example.net"
@@ -163,12 +165,16 @@ def test_a_new_password_of_a_locked_user_comes_with_the_right_advice(m):
 def test_an_administrator_has_no_power_over_another_in_imap(m, keep, where):
     m.roost("user", "create", f"{where}@shop.example", "backenda", "--no-password")
     boss = keep(m.raw((m.front if where == "frontend" else m.members["backenda1"]).imap).login(BOSS))
+
+    def run(command):
+        """Only a frontend asks for the names that users see."""
+        return boss.cmd(re.sub(r"user/(\S+)", r'"Other Users/\1"', command) if where == "frontend" else command)
     for command in ("DELETE user/deputy", "DELETE user/Deputy@shop.example", "DELETE user/deputy/Sent", "RENAME user/deputy user/other",
                     "RENAME user/deputy/Sent Taken", f"RENAME user/{where}/Sent user/deputy/Given", "CREATE user/deputy/New", "EXAMINE user/deputy",
                     "SETACL user/deputy boss lr", "SETQUOTA user/deputy (STORAGE 1)", 'SETMETADATA user/deputy (/shared/comment "x")', "DELETE user/boss"):
-        no(boss.cmd(command)[1])
+        no(run(command)[1])
     assert "deputy" not in str(ok(boss.cmd('LIST "" *')))
-    ok(boss.cmd(f"EXAMINE user/{where}"))
+    ok(run(f"EXAMINE user/{where}"))
     m.roost("domain", "set", "shop.example", "--add-admin", f"{where}@shop.example")
     with pytest.raises((EOFError, ConnectionResetError)):
         boss.cmd("SEARCH ALL")
@@ -210,8 +216,11 @@ def test_no_user_writes_the_fields_that_the_site_trusts(m, keep):
 
 
 def test_a_name_that_administrators_cannot_type_is_refused(m):
-    for name in 'o"hara@shop.example', "o\\hara@shop.example", "o\ufdd0hara@shop.example":
-        assert "quotation mark" in api(m, BOSS).refused(422, "POST", "/users", {"name": name, "password": PASSWORD})
+    with PolicyCluster(rules={"strict_accounts": None}) as lenient:
+        for name in 'o"hara@shop.example', "o\\hara@shop.example", "o\ufdd0hara@shop.example":
+            user = {"name": name, "password": PASSWORD}
+            assert "plain address" in api(m, BOSS).refused(422, "POST", "/users", user)
+            assert "quotation mark" in api(lenient, "admin").refused(422, "POST", "/users", user)
 
 
 def test_a_folder_named_like_an_address_stays_in_its_domain(m, keep, tmp_path):

@@ -28,8 +28,6 @@ pytestmark = pytest.mark.sanitized
 
 def start_cluster():
     m = Murder(users=()).start()
-    m.config = m.dir + "/admin.conf"
-    write_admin_config(m.config, m.mupdate_port)
     m.front = m.add_frontend(web=True)
     wait_for(lambda: status(m.first)["keeps_accounts"], "the cluster keeps accounts")
     assert run(m, "user", "create", "ann", "--password-stdin", stdin=PASSWORD).returncode == 0
@@ -45,6 +43,12 @@ def run(m, *words, stdin=""):
     r = subprocess.run([ROOST, *words, "-C", m.config], input=stdin + "\n", capture_output=True, text=True, timeout=120, check=False)
     print("$ roost", *words, "\n" + r.stdout + r.stderr)
     return r
+
+
+def without_strict_revocations(m):
+    """For commands, and for the frontends that are added later."""
+    m.rules = {"strict_revocations": None}
+    write_admin_config(m.config, m.mupdate_port, **m.keys_of("commands"))
 
 
 def accepts(frontend, m, password=PASSWORD):
@@ -164,6 +168,7 @@ def test_every_command_that_withdraws_a_login_is_confirmed_as_a_revocation(m):
 
 
 def test_a_frozen_frontend_is_named(m):
+    without_strict_revocations(m)
     frozen = m.add_frontend()
     send_signal(frozen.process.pid, signal.SIGSTOP)
     try:
@@ -184,7 +189,8 @@ def lose_unreachable_frontend(m):
 
 
 def test_the_api_shows_the_warning_of_a_revocation(m):
-    api = Api(f"127.0.0.1:{m.front.api}", basic("admin", PASSWORD))
+    without_strict_revocations(m)
+    api = Api(f"127.0.0.1:{m.add_frontend(web=True).api}", basic("admin", PASSWORD))
     lose_unreachable_frontend(m)
     warning = run(m, "user", "disable", "ann").stderr.splitlines()[-1].removeprefix("warning: ")
     assert "frontend remote is down or cannot be reached, and may still accept the old login" in warning
@@ -196,9 +202,7 @@ def test_the_api_shows_the_warning_of_a_revocation(m):
 
 @pytest.mark.smoke
 def test_a_strict_revocation_fails_until_an_unreachable_frontend_is_forgotten(m):
-    api = Api(f"127.0.0.1:{m.add_frontend({'strict_revocations': 'yes'}, web=True).api}", basic("admin", PASSWORD))
-    with open(m.config, "a") as f:
-        f.write("strict_revocations: yes\n")
+    api = Api(f"127.0.0.1:{m.front.api}", basic("admin", PASSWORD))
     lose_unreachable_frontend(m)
     r = run(m, "user", "disable", "ann")
     assert r.returncode == 1 and "may still be accepted: frontend remote is down" in r.stderr and "roost frontend forget" in r.stderr
@@ -294,7 +298,7 @@ def test_a_revocation_fails_if_a_frontends_mupdate_server_does_not_answer(direct
 @pytest.mark.parametrize("words", [("user", "rename", "ann", "anne"), ("user", "delete", "ann"), ("user", "jobs")])
 def test_a_slow_mupdate_server_is_not_called_old(m, words):
     with contextlib.closing(Relay(m.mupdate_port)) as relay:
-        write_admin_config(m.config, relay.port)
+        write_admin_config(m.config, relay.port, **m.keys_of("commands"))
         relay.hold(b"XWATCH")
         r = run(m, *words)
     assert r.returncode == 1 and "has not responded in time" in r.stderr and "too old" not in r.stderr

@@ -18,6 +18,8 @@ def cluster_with(**more):
     with open(m.config, "a") as f:
         f.writelines(f"{key}: {value}\n" for key, value in keys.items())
     wait_for_level(m)
+    for domain in "a.org", "b.org":
+        m.roost("domain", "create", domain)
     admin = m.at("admin")
     for user, server in (ANN, "backenda"), (EVE, "backenda"), (BOB, "backendb"), (JOE, "backendb"):
         must(admin, f"CREATE user/{user} {server}")
@@ -88,10 +90,9 @@ def test_jmap_has_the_same_folders(m):
 
 
 def test_an_administrator_of_a_domain_stays_in_it(m):
-    m.roost("domain", "create", "b.org")
     m.roost("domain", "set", "b.org", "--add-admin", EVE)
     eve = m.at(EVE)
-    must(eve, "GETACL user/bob")
+    must(eve, 'GETACL "Other Users/bob@b.org"')
     assert {name for name in rows(eve.cmd('LIST "" *')) if "ann" in name or "news" in name} == set()
     for box in "user/ann/Work@a.org", WORK:
         refused(eve, f"GETACL {box}")

@@ -81,7 +81,7 @@ def test_no_way_of_adding_a_user_passes_the_limit(m, tmp_path):
                     m.api.refused(409, "PATCH", "/users/outsider", {"name": "new@seats.example"}),
                     boss.wait(boss.request("POST", "/user-imports", {"users": [{"name": "new@seats.example"}]}).json),
                     boss.wait(boss.request("POST", "/deleted-users/gone@seats.example/restore", {}).json),
-                    m.at("boss@seats.example").cmd("CREATE user/new"),
+                    m.at("boss@seats.example").cmd('CREATE "Other Users/new"'),
                     m.at("admin").cmd("RENAME user/outsider user/new@seats.example")):
         assert "cannot have more users (limit: 2)" in str(refusal)
     can_log_in(m, "filed@seats.example", PASSWORD)
@@ -262,7 +262,7 @@ def test_a_plain_deletion_waits_for_folders_that_the_next_customer_would_see(m):
     add_customer(m, "late.example", "boss", "bob")
     m.members["b"].kill()
     tool(m, "user delete bob@late.example")
-    assert must(m.at("boss@late.example"), 'LIST "" user/bob*')
+    assert must(m.at("boss@late.example"), 'LIST "" "Other Users/bob*"')
     tool(m, "user delete boss@late.example")
     assert "user/bob@late.example" in tool(m, "domain delete late.example", 1)
     m.members["b"].start()
@@ -276,7 +276,10 @@ def test_a_purge_across_a_failover_spares_similar_names(m):
         return sorted(line for line in lines if "NonExistent" not in line and not line.rstrip('"').endswith("@deleted.ex"))
 
     add_customer(m, "deleted.ex", "kim", "lee", "max", "ned")
-    for domain in "deleted.ex", "ex", "sub.deleted.ex", "deleted.ex.net", "example.org":
+    similar = "ex", "sub.deleted.ex", "deleted.ex.net"
+    for domain in similar:
+        add_customer(m, domain)
+    for domain in "deleted.ex", *similar, "example.org":
         m.api.post("/users", {"name": "twin@" + domain, "password": PASSWORD, "server": "backenda"})
         tool(m, f"folder create deleted.ex!Desk@{domain} backenda")
         session = m.at("twin@" + domain)
@@ -338,8 +341,8 @@ def test_the_next_customer_inherits_nothing(m, tmp_path):
         assert boss.items(path) == []
     assert "gone" not in json.dumps(boss.items("/audit"))
     boss.post("/folders", {"name": "Sales@sold.example"})
-    for name in "Sales", "user/ann", "user/boss":
-        assert "STORAGE" not in str(must(m.at("boss@sold.example"), f"GETQUOTAROOT {name}"))
+    for name in "Shared Folders/Sales", "Other Users/ann", "INBOX":
+        assert "STORAGE" not in str(must(m.at("boss@sold.example"), f'GETQUOTAROOT "{name}"'))
     boss.delete("/folders/Sales@sold.example")
 
     b.kill()

@@ -17,6 +17,11 @@ def refusal(m, *words):
     return done.stderr
 
 
+def add_domains(m, *domains):
+    for domain in domains:
+        m.roost("domain", "create", domain)
+
+
 def add(m, user, server="backenda"):
     m.create_account(user, server, password=f"pw-{user}")
     return connect(m, user)
@@ -33,11 +38,21 @@ def used(m, domain):
     return m.json("domain", "show", domain)["used_kb"]
 
 
-@pytest.fixture(scope="module")
-def m():
-    with LocalMurder(users=(), restart=False, settings={**SMALL_SEGMENTS, **DOMAINS}, frontend_settings=DOMAINS) as m:
+def running(site):
+    with LocalMurder(users=(), restart=False, settings={**SMALL_SEGMENTS, **DOMAINS}, frontend_settings=DOMAINS, site=site) as m:
         wait_for(lambda: m.roost("domain", "create", "first.example", "--quota", "1G", check=False).returncode == 0, "the site has its naming rules")
         yield m
+
+
+@pytest.fixture(scope="module")
+def m():
+    yield from running(site=None)
+
+
+@pytest.fixture(scope="module")
+def older():
+    """With the released defaults: a new user adds their domain, and its administrators have Cyrus's names and can log in at backends."""
+    yield from running(site=False)
 
 
 def refused(c, command, code):
@@ -96,7 +111,8 @@ def test_bad_input(m, words, reason):
     assert reason in refusal(m, *words)
 
 
-def test_the_domain_of_an_inbox_appears_and_cannot_be_deleted(m):
+def test_the_domain_of_an_inbox_appears_and_cannot_be_deleted(older):
+    m = older
     admin = connect(m, "admin")
     said(admin, "CREATE user/ann@found.example")
     wait_for(lambda: "found.example" in m.roost("domain", "list").stdout and "ann@found.example" in m.roost("user", "list").stdout, "the domain appears")
@@ -107,7 +123,8 @@ def test_the_domain_of_an_inbox_appears_and_cannot_be_deleted(m):
     assert "still has aliases" in refusal(m, "domain", "delete", "found.example")
 
 
-def test_an_administrator_of_a_domain(m):
+def test_an_administrator_of_a_domain(older):
+    m = older
     before = add(m, "boss@one.example")
     for user in "otto@one.example", "vice@one.example", "pia@two.example":
         add(m, user, "backendb")
@@ -145,7 +162,8 @@ def shown_folders(m, user):
     return {row["name"] for row in m.json("user", "show", user)["mailboxes"]}
 
 
-def test_both_spellings_of_a_domain_are_one_user(m):
+def test_both_spellings_of_a_domain_are_one_user(older):
+    m = older
     unicode, ascii = "uwe@müller.example", "uwe@xn--mller-kva.example"
     assert "added the domain xn--mller-kva.example" in m.roost("user", "create", unicode, "--password-stdin", text="secret1234\n").stderr
     m.roost("quota", "set", unicode, "1G")
@@ -166,6 +184,7 @@ def test_both_spellings_of_a_domain_are_one_user(m):
 
 
 def test_namesakes_in_two_domains(m):
+    add_domains(m, "show.example")
     for user in "dan", "dan@show.example":
         m.roost("user", "create", user, "--no-password")
     m.roost("folder", "create", "--user", "dan", "Mine")
@@ -175,19 +194,26 @@ def test_namesakes_in_two_domains(m):
     assert (len(inside), len(outside)) == (8, 6) and "user/dan/Sent@show.example" in outside - inside
     assert "in another domain" in refusal(m, "acl", "set", "user/dan/Mine", "dan@show.example", "read")
     assert "NAME@DOMAIN" in refusal(m, "acl", "set", "user/dan/Sent@show.example", "dan", "read")
-    assert "no domain nowhere.example" in m.roost("alias", "add", "x@nowhere.example", "dan").stderr
+    assert "nowhere.example is not one of the site's domains" in refusal(m, "alias", "add", "x@nowhere.example", "dan")
     assert m.roost("alias", "add", "x@show.example", "dan@show.example").stderr == ""
     assert "did you mean x@show.example?" in refusal(m, "alias", "add", "y@show.example", "x")
 
 
-def test_tables_report_new_domains(m, tmp_path):
+def test_tables_report_new_domains(older, tmp_path):
+    m = older
     (tmp_path / "users.csv").write_text("name;password\n" + "".join(f"u{i}@table.example;\n" for i in range(20)) + ";\n;;;;\n")
     assert m.roost("user", "create", "--csv", str(tmp_path / "users.csv")).stderr.count("added the domain table.example") == 1
     (tmp_path / "passwd").write_text("a@passwd.example:{PLAIN}secret1234\nb@passwd.example:{PLAIN}secret1234\n")
     assert m.roost("user", "import-logins", str(tmp_path / "passwd")).stderr.count("added the domain passwd.example") == 1
 
 
+def test_an_alias_in_an_unknown_domain_gets_a_warning(older):
+    older.roost("user", "create", "dan", "--no-password")
+    assert "no domain nowhere.example" in older.roost("alias", "add", "x@nowhere.example", "dan").stderr
+
+
 def test_undelete_accepts_the_names_of_users_and_folders(m):
+    add_domains(m, "back.example")
     m.roost("user", "create", "john.doe@back.example", "--no-password")
     said(connect(m, "admin"), "DELETE user/john.doe/Junk@back.example")
     assert "back.example!user.john^doe.Junk is back" in m.roost("undelete", "user/john.doe/Junk@back.example").stdout
@@ -210,28 +236,29 @@ def test_defaults_for_new_users(m):
 
 
 def test_quotas_of_users_and_folders(m):
-    carl, admin = add(m, "carl"), connect(m, "admin")
-    fill(carl, "INBOX", 2, 10_300)
+    carlotta, admin = add(m, "carlotta"), connect(m, "admin")
+    fill(carlotta, "INBOX", 2, 10_300)
     said(admin, "CREATE sales")
-    said(admin, "CREATE user/carl/Far backendb")
-    said(admin, "CREATE user/carl/Near")
-    m.roost("quota", "set", "Carl", "1G")
-    m.roost("quota", "set", "carl", "--messages", "50")
+    said(admin, "CREATE user/carlotta/Far backendb")
+    said(admin, "CREATE user/carlotta/Near")
+    m.roost("quota", "set", "Carlotta", "1G")
+    m.roost("quota", "set", "carlotta", "--messages", "50")
     m.roost("quota", "set", "--folder", "sales", "10M")
-    m.roost("quota", "set", "--folder", "user/carl/Near", "--folders", "5")
-    assert "(STORAGE 20 1048576 MESSAGE 2 50)" in said(carl, "GETQUOTAROOT INBOX")
-    row = {"name": "carl", "kind": "user", "used_kb": 20, "quota_kb": 1 << 20, "messages": 2, "max_messages": 50, "folders": None, "max_folders": None}
-    assert m.json("quota", "show", "carl") == {"quotas": [row], "has_folders_elsewhere": True}
-    assert "roost user gather" in m.roost("quota", "show", "carl").stdout
+    m.roost("quota", "set", "--folder", "user/carlotta/Near", "--folders", "5")
+    assert "(STORAGE 20 1048576 MESSAGE 2 50)" in said(carlotta, "GETQUOTAROOT INBOX")
+    row = {"name": "carlotta", "kind": "user", "used_kb": 20, "quota_kb": 1 << 20, "messages": 2, "max_messages": 50, "folders": None, "max_folders": None}
+    assert m.json("quota", "show", "carlotta") == {"quotas": [row], "has_folders_elsewhere": True}
+    assert "roost user gather" in m.roost("quota", "show", "carlotta").stdout
 
     def listed(*more):
         return {q["name"] for q in m.json("quota", "list", *more)["quotas"] if "@" not in q["name"]}
-    assert listed() == {"carl", "sales"} and listed("--all") == {"carl", "sales", "user/carl/Near"}
-    m.roost("quota", "remove", "carl")
+    assert listed() == {"carlotta", "sales"} and listed("--all") == {"carlotta", "sales", "user/carlotta/Near"}
+    m.roost("quota", "remove", "carlotta")
     assert listed() == {"sales"}
 
 
 def test_a_quota_binds_across_servers(m):
+    add_domains(m, "full.example", "free.example")
     ann, bob, admin = add(m, "ann@full.example"), add(m, "bob@full.example", "backendb"), connect(m, "admin")
     add(m, "eve@free.example", "backendb")
     fill(bob, "INBOX", 1, 10_300)
@@ -266,21 +293,22 @@ def test_a_quota_binds_across_servers(m):
 
 
 def test_a_domain_whose_name_begins_like_a_users_tree_is_not_part_of_it(m):
-    """The mailbox user.vera.example!user.will sorts between user.vera.Drafts and user.vera.work."""
-    m.roost("domain", "create", "user.vera.example")
-    assert add(m, "vera").cmd("CREATE work")[1].startswith("OK")
-    add(m, "will@user.vera.example")
-    for words in ("move", "vera", "backendb"), ("rename", "vera", "verena"), ("delete", "verena"):
+    """The mailbox user.veronica.example!user.will sorts between user.veronica.Drafts and user.veronica.work."""
+    m.roost("domain", "create", "user.veronica.example")
+    assert add(m, "veronica").cmd("CREATE work")[1].startswith("OK")
+    add(m, "will@user.veronica.example")
+    for words in ("move", "veronica", "backendb"), ("rename", "veronica", "verena"), ("delete", "verena"):
         m.roost("user", *words)
-        assert deliver(m, "will@user.vera.example") == 250
-        assert m.json("user", "show", "will@user.vera.example")["server"] == "backenda"
+        assert deliver(m, "will@user.veronica.example") == 250
+        assert m.json("user", "show", "will@user.veronica.example")["server"] == "backenda"
         if words[0] == "rename":
             assert deliver(m, "verena+work") == 250 and "work" in m.roost("folder", "list", "--user", "verena").stdout
-    assert "MESSAGES 3" in connect(m, "will@user.vera.example").cmd("STATUS INBOX (MESSAGES)")[0][0]
+    assert "MESSAGES 3" in connect(m, "will@user.veronica.example").cmd("STATUS INBOX (MESSAGES)")[0][0]
 
 
 def test_a_quota_survives_failures(m):
     """This is the last test, because it loses a server."""
+    add_domains(m, "hard.example")
     for user, server in ("ann@hard.example", "backenda"), ("bob@hard.example", "backendb"):
         fill(add(m, user, server), "INBOX", 1, 41_000)
     m.roost("quota", "set", "@hard.example", "100K")

@@ -9,7 +9,7 @@ import recovering
 from imap_commands import must, refused
 from mupdate import Mupdate
 from registry import connect
-from roost import Murder, send_signal, status, wait_for
+from roost import OPEN_BACKENDS, Murder, send_signal, status, wait_for
 from site_cluster import Site
 from threads import stopped
 from tools import dump
@@ -33,7 +33,7 @@ def test_a_new_inbox_has_its_account():
 @pytest.fixture
 def site():
     """A frontend of an earlier release holds the accounts back, so backenda has the server's entries in its store."""
-    m = Site(("ann", "bob", "cleo"))
+    m = Site(("ann", "bob", "cleo"), rules=OPEN_BACKENDS)
     m.mupdate.start()
     old = wait_for(lambda: Mupdate(m, "frontend"), "the mupdate server listens")
     old.ok("XFRONTEND", "old", "127.0.0.1:1", "", "127.0.0.1:2")

@@ -36,7 +36,7 @@ def running(m):
 @pytest.fixture(scope="module")
 def site():
     with running(new_site()) as m:
-        m.roost("domain", "create", "example.org")
+        wait_for(lambda: connect(m).get("domain/example.org"), "the default domain has its record")
         yield m
 
 
@@ -172,8 +172,10 @@ def test_a_backend_refuses_an_account_that_opens_other_mail(site, tmp_path, valu
     assert "must not be in admins" in site.roost("config", "check", tmp_path / "backend.conf", status=1)
 
 
-def test_a_backend_gets_no_hash_of_a_chosen_password_of_an_administrator(site):
-    assert "could guess" in site.roost("user", "passwd", "admin", site.first, text="ten-green-bottles\n", status=1)
+def test_a_backend_gets_no_hash_of_a_chosen_password_of_an_administrator(site, tmp_path):
+    """One who is not in command_accounts."""
+    (tmp_path / "backend.conf").write_text("".join(f"{key}: {value}\n" for key, value in {**site.first.values, "admins": "admin chief"}.items()))
+    assert "could guess" in site.roost("user", "add", "chief", "-C", tmp_path / "backend.conf", text="ten-green-bottles\n", status=1)
 
 
 def test_mail_creates_the_inbox_of_a_user_whom_only_the_frontend_knows():

@@ -1,22 +1,27 @@
 """The strength of new password hashes, and guesses at one account from many addresses at two frontends."""
+import base64
 import contextlib
+import hashlib
 import json
+import struct
 import subprocess
 import time
 
 import pytest
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 import registry
 from api import Api, basic
 from login import Client, plain
-from roost import PASSWORD, ROOST, SCRAM_ITERATIONS, Murder, Raw, http, metric, reload, wait_for
+from roost import LOGIN_SECRET, PASSWORD, ROOST, SCRAM_ITERATIONS, Murder, Raw, http, metric, reload, wait_for
 
 LIMIT = 4
 WAIT_S = 5  # of an attempt that gets no turn
 WEBMAIL = "127.0.4.1"
 GENERATED = "kT7vq2XhWm4RzbN8cYe3LpJa"
 KEYS = {"login_account_failures": LIMIT, "login_trusted_networks": "127.0.0.1", "login_delay_ms": 600000, "login_delay_max_ms": 600000,
-        "admins": "admin chief", "trusted_proxies": WEBMAIL, "allowplaintext": "yes"}
+        "admins": "admin chief", "trusted_proxies": WEBMAIL, "allowplaintext": "yes", "sasl_mech_list": "PLAIN LOGIN SCRAM-SHA-256",
+        "privileged_networks": "127.0.0.0/8"}
 BCRYPT = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW"
 ARGON2 = "$argon2id$v=19$m=19456,t=2,p=1$"
 guessers = (f"127.0.1.{n}" for n in range(1, 255))  # in one network
@@ -42,7 +47,14 @@ def records(m, prefix):
 
 
 def hash_of(m, name):
-    return records(m, "login/")["login/" + m.api.get("/users/" + name)["id"]]["hash"]
+    """Decrypted, as docs/internals/formats.md describes."""
+    key = "login/" + m.api.get("/users/" + name)["id"]
+    data = base64.b64decode(records(m, "login/")[key]["hash"].removeprefix("sealed:"))
+    salt, block = data[:16], data[16:]
+    secret = struct.pack("<Q", len(LOGIN_SECRET)) + LOGIN_SECRET.encode()
+    place = b"".join(struct.pack("<I", len(part)) + part.encode() for part in (key, "hash"))
+    cipher = AESGCM(hashlib.sha256(b"login member".ljust(32, b"\0") + secret + place + salt).digest())
+    return cipher.decrypt(bytes(12), block, None).decode()
 
 
 def connect(m, at, source, protocol="imap"):

@@ -250,6 +250,8 @@ def test_a_move_whose_commit_never_reached_the_registry_is_completed(site, name,
     def frontend_connects_first():
         site.frontends[0].start()
         connect(site)
+        for server in SERVERS if is_old else ():  # only they have the move
+            site.roost("server", "trust", server)
         send_signal(site.b.process.pid, signal.SIGCONT)
         wait_for(lambda: "driver.mailboxes.compared" in site.b.text()[log:], "the target has joined")
         send_signal(site.a.process.pid, signal.SIGCONT)
@@ -476,7 +478,7 @@ def test_mupdate_servers_on_etcd_share_the_work(directories_on_etcd):  # noqa: F
     m = new_cluster()
     m.a.values["mupdate_port"], m.b.values["mupdate_port"] = ports = directories_on_etcd.ports
     m.mupdate_port = ports[0]
-    write_admin_config(m.dir + "/admin.conf", ports[1])
+    write_admin_config(m.config, ports[1], **m.keys_of("commands"))
     m.a.start()
     m.b.start()
     try:

@@ -10,9 +10,9 @@ import pytest
 import scratch
 from imap_commands import must
 from pop3 import Pop3
-from roost import PASSWORD, ROOST, Murder, wait_for
+from roost import OPEN_BACKENDS, PASSWORD, ROOST, Murder, wait_for
 from schedule import preload
-from tools import dump, write_admin_config
+from tools import dump
 
 # A clock that is AHEAD seconds fast.
 FAST_CLOCK = r"""
@@ -37,12 +37,10 @@ int clock_gettime(clockid_t id, struct timespec *ts)
 USERS = ("ann", "bea", "carl", "dan", "eve", "fay", "gus")
 
 
-def start_cluster():
-    m = Murder(users=USERS, notes_logins=True, backends={"backendb": ["backendb1"], "backenda": ["backenda1", "backenda2"]})
+def start_cluster(rules=None):
+    m = Murder(users=USERS, notes_logins=True, backends={"backendb": ["backendb1"], "backenda": ["backenda1", "backenda2"]}, rules=rules)
     m.start()
     m.add_frontend()
-    m.conf = m.dir + "/admin.conf"
-    write_admin_config(m.conf, m.mupdate_port)
     for server in m.servers:
         wait_for(lambda s=server: (d := m.in_sync_master(s)) and "driver.level.raised" in d.text(), "all members are in sync and take a user's rename")
     admin = m.raw(m.frontends[0].imap).login("admin")
@@ -51,8 +49,15 @@ def start_cluster():
     return m
 
 
+@pytest.fixture(scope="module")
+def open_cluster():
+    m = start_cluster(OPEN_BACKENDS)
+    yield m
+    m.stop()
+
+
 def tool(m, *words):
-    r = subprocess.run([ROOST, "user", *words, "-C", m.conf], capture_output=True, text=True, timeout=60, check=False)
+    r = subprocess.run([ROOST, "user", *words, "-C", m.config], capture_output=True, text=True, timeout=60, check=False)
     assert r.returncode == 0 and r.stderr == "", r
     return r.stdout
 
@@ -90,8 +95,9 @@ def lsn(m):
 
 
 @pytest.mark.parametrize("user, way", [("ann", "frontend"), ("bea", "backend"), ("carl", "frontend's POP3"), ("dan", "backend's POP3")])
-def test_a_user_logs_in(m, user, way):
+def test_a_user_logs_in(request, user, way):
     """An administrator who acts for him before does not count."""
+    m = request.getfixturevalue("m" if "frontend" in way else "open_cluster")
     at = m.frontends[0] if "frontend" in way else master_of(m)
     plain = base64.b64encode(f"{user}\0admin\0{PASSWORD}".encode()).decode()
     if "POP3" in way:
@@ -173,7 +179,7 @@ def test_an_hour_later_it_is_noted_again(m, monkeypatch):
 
 @pytest.mark.parametrize("interval_s", [0, 60])
 def test_an_operator_can_turn_it_off(interval_s):
-    m = Murder(limits={"lastlogin_interval_s": interval_s}).start()
+    m = Murder(limits={"lastlogin_interval_s": interval_s}, site=False).start()
     m.create_user("fred")
     must(log_in(m, "fred", m.first.imap), "SUBSCRIBE INBOX")  # it is journaled behind the login
     assert ("secret:lastlogin" in dump(m.first)) == (interval_s > 0)

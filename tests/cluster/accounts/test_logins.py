@@ -13,9 +13,8 @@ import pytest
 import registry
 from issuer import AUDIENCE, ISSUER, Authority, Key, claims, jwks, token
 from login import Client
-from roost import PASSWORD, ROOST, Murder, free_port, processor_time, reload, status as status_page, wait_for
+from roost import OPEN_BACKENDS, PASSWORD, ROOST, Murder, free_port, processor_time, reload, status as status_page, wait_for
 from saslauthd import Fake
-from tools import write_admin_config
 from watched import problems
 
 FILE_USERS = ["fred", "gina", "ruth", "dora", "abby", "otto", "olga"]
@@ -24,15 +23,14 @@ ARGON2 = "{ARGON2I}$argon2i$v=19$m=256,t=2,p=2$c29tZXNhbHQ$T/XOJ2mh1/TIpJHfCdQan
 SLOW = "$argon2id$v=19$m=65536,t=2,p=1$c29tZXNhbHQ$CTFhFdXPJO1aFaMaO6Mm5c8y7cJHAph8ArZWb2GRPPc"  # of "password"
 MAILU = "$bcrypt-sha256$v=2,t=2b,r=5$WyGeRrJYavsUbgFGxLVrlO$sWee0D2P.pyGTpd6a8VwvjG8Bk3JPrW"  # of "s3cret"
 SITE = {"autocreate_post": "yes", "virtdomains": "userid"}
+MECHANISMS = "PLAIN LOGIN SCRAM-SHA-256"
 PROTOCOLS = "imap", "pop3", "sieve"
 
 
 def start_cluster():
     m = Murder(users=FILE_USERS, sieve=True, limits=SITE).start()
     m.saslauthd = Fake(m.dir + "/mux")
-    m.cli = m.dir + "/admin.conf"
-    write_admin_config(m.cli, m.mupdate_port)
-    common = {**SITE, "log_level": "info"}
+    common = {**SITE, "log_level": "info", "sasl_mech_list": MECHANISMS}
     m.add_frontend({**common, "users_file": shutil.copy(m.users, m.dir + "/users1")})
     m.add_frontend({**common, "users_file": shutil.copy(m.users, m.dir + "/users2"), "sasl_pwcheck_method": "saslauthd",
                     "sasl_saslauthd_path": m.saslauthd.path})
@@ -45,7 +43,7 @@ def start_cluster():
 
 def user(m, *words, text="", at=None, status=0):
     """`roost user WORDS` with the configuration of the daemon AT, or with one that has no users_file."""
-    done = subprocess.run([ROOST, "user", *words, "-C", at.config if at else m.cli], input=text + "\n", capture_output=True, text=True,
+    done = subprocess.run([ROOST, "user", *words, "-C", at.config if at else m.config], input=text + "\n", capture_output=True, text=True,
                           timeout=90, check=False)
     assert status in (None, done.returncode), done.stdout + done.stderr
     return done
@@ -90,11 +88,17 @@ def rcpt(m, name):
         return c.line()[:3]
 
 
+def assert_only_the_new_password_works(m, at):
+    assert scram(m, at, "gina", "new password") == "ok" and scram(m, at, "gina", PASSWORD) == "no"
+    for protocol in PROTOCOLS:
+        assert [log_in(m, at, "gina", p, protocol) for p in ("new password", PASSWORD, "right")] == ["ok", "no", "no"]
+
+
 def test_a_password_in_the_file_changes_at_one_frontend_only(m):
     one, two = m.frontends
-    said = user(m, "passwd", "fred", text="new", at=one).stderr
+    said = user(m, "passwd", "fred", text="new password", at=one).stderr
     assert "keep the old password" in said and "import-logins" in said
-    wait_for(lambda: log_in(m, one, "fred", "new") == "ok", "the file is read again")
+    wait_for(lambda: log_in(m, one, "fred", "new password") == "ok", "the file is read again")
     assert log_in(m, two, "fred") == "ok"
 
 
@@ -104,31 +108,38 @@ def test_a_password_in_the_cluster_holds_everywhere(m):
     assert {n["user"] for n in counts.pop("notes")} == {"admin", "frontend", "backenda"}
     assert counts == {"problems": [], "imported": 1, "updated": 0, "kept": 0, "privileged": 3, "external": 0, "failed": 0}
     assert results(m, "gina") == {"ok"}
-    assert "in the cluster" in user(m, "passwd", "GINA", text="new", at=m.frontends[0]).stderr
+    assert "in the cluster" in user(m, "passwd", "GINA", text="new password", at=m.frontends[0]).stderr
     expect(m, "gina", PASSWORD, "no")
     assert import_lines(m, file_lines(m, "gina"))["kept"] == 1
     assert "overrides" in user(m, "del", "gina", at=m.frontends[1]).stderr
-    for at in *m.frontends, m.first:
-        assert scram(m, at, "gina", "new") == "ok" and scram(m, at, "gina", PASSWORD) == "no"
-        for protocol in PROTOCOLS:
-            assert [log_in(m, at, "gina", p, protocol) for p in ("new", PASSWORD, "right")] == ["ok", "no", "no"]
-    with contextlib.closing(Client(m, "mupdate")) as c:
-        assert c.login("gina", "new") == "no"
+    for at in m.frontends:
+        assert_only_the_new_password_works(m, at)
+
+
+def test_a_password_in_the_cluster_holds_at_an_open_backend():
+    with Murder(users=["gina"], sieve=True, rules=OPEN_BACKENDS) as m:
+        m.add_frontend()
+        m.create_user("gina")
+        import_lines(m, file_lines(m, "gina"))
+        user(m, "passwd", "gina", text="new password")
+        assert_only_the_new_password_works(m, m.first)
+        with contextlib.closing(Client(m, "mupdate")) as c:
+            assert c.login("gina", "new password") == "no"
 
 
 def test_an_open_scram_exchange_does_not_outlive_the_password(m):
-    user(m, "passwd", "otto", text="old")
-    expect(m, "otto", "old", "ok")
+    user(m, "passwd", "otto", text="old password")
+    expect(m, "otto", "old password", "ok")
     with connect(m, m.frontends[0]) as c:
         send = c.send
 
         def change_and_send(data):
             c.send = send
-            user(m, "passwd", "otto", text="new")
-            expect(m, "otto", "new", "ok")
+            user(m, "passwd", "otto", text="new password")
+            expect(m, "otto", "new password", "ok")
             send(data)
         c.send = change_and_send
-        assert c.scram("otto", "old")[0] == "no"
+        assert c.scram("otto", "old password")[0] == "no"
 
 
 @pytest.mark.smoke
@@ -154,7 +165,7 @@ def test_a_password_follows_its_source_unless_it_was_set_in_roost(m):
     first = [f"hal:{BCRYPT}", f"ida:{BCRYPT}", "joy:{PLAIN}first"]
     import_lines(m, first)
     assert import_lines(m, first)["kept"] == 3
-    user(m, "passwd", "ida", text="chosen")
+    user(m, "passwd", "ida", text="chosen password")
     m.create_user("hal")
     expect(m, "hal", "U*U", "ok")
     with connect(m, m.frontends[0]) as c:
@@ -162,7 +173,7 @@ def test_a_password_follows_its_source_unless_it_was_set_in_roost(m):
         report = import_lines(m, [f"hal:{MAILU}", f"ida:{MAILU}", "joy:{PLAIN}second"])
         assert "BYE" in c.line()
     assert notes(report) == {"hal": "updated", "ida": "set_in_roost", "joy": "updated"} and (report["updated"], report["kept"]) == (2, 1)
-    for name, old, new in ("hal", "U*U", "s3cret"), ("ida", "s3cret", "chosen"), ("joy", "first", "second"):
+    for name, old, new in ("hal", "U*U", "s3cret"), ("ida", "s3cret", "chosen password"), ("joy", "first", "second"):
         expect(m, name, new, "ok")
         assert results(m, name, old) == {"no"}
 
@@ -171,7 +182,7 @@ def test_a_switched_user_keeps_their_password(m, tmp_path):
     import_lines(m, [f"sue:{ARGON2}"])
     (tmp_path / "mail/cur").mkdir(parents=True)
     (tmp_path / "mail/cur/1:2,").write_text("Subject: old\n\ntext\n")
-    words = "import", "sue", "--maildir", tmp_path / "mail", "--state", tmp_path / "state", "-C", m.cli
+    words = "import", "sue", "--maildir", tmp_path / "mail", "--state", tmp_path / "state", "-C", m.config
     m.roost(*words)
     assert notes(import_lines(m, [f"sue:{BCRYPT}"])) == {"sue": "updated"}
     m.roost(*words, "--switch")
@@ -216,7 +227,7 @@ def test_the_import_warns_while_scram_is_offered(m):
         wait_for(lambda: "SCRAM" not in warning(f"pia:{BCRYPT}"), "the warning ends")
     finally:
         for f in m.frontends:
-            reload(f, sasl_mech_list=None)
+            reload(f, sasl_mech_list=MECHANISMS)
 
 
 @pytest.mark.real_time
@@ -241,14 +252,15 @@ def test_the_cluster_cannot_open_or_lock_a_privileged_name(m):
     assert results(m, "frontend", "U*U") == {"no"} and results(m, "frontend") == {"ok"}
     assert "special rights" in user(m, "disable", "admin", status=1).stderr
     for words in ("passwd", "mta"), ("create", "mta", "--password-stdin"):
-        assert "set `admins`" in user(m, *words, text="secret", status=1).stderr
+        assert "set `admins`" in user(m, *words, text=PASSWORD, status=1).stderr
 
 
 def test_only_the_administrator_of_a_domain_may_have_a_login_in_the_cluster(m):
-    import_lines(m, [f"boss:{BCRYPT}", f"boss@example.org:{BCRYPT}"])
-    at = m.add_frontend({**SITE, "admins": "admin boss boss@example.org"})
+    m.roost("domain", "create", "shop.example")
+    import_lines(m, [f"boss:{BCRYPT}", f"boss@shop.example:{BCRYPT}"])
+    at = m.add_frontend({**SITE, "admins": "admin boss boss@shop.example"})
     try:
-        wait_for(lambda: log_in(m, at, "boss@example.org", "U*U") == "ok", "the frontend has the logins")
+        wait_for(lambda: log_in(m, at, "boss@shop.example", "U*U") == "ok", "the frontend has the logins")
         assert log_in(m, at, "boss", "U*U") == "no"
         wait_for(lambda: "login.cluster.ignored" in at.all_logs(), "the reason is logged")
     finally:
@@ -274,9 +286,9 @@ def test_a_login_follows_a_rename_and_ends_with_its_account(m):
 
     # The previous owner's line is still in the file, and must not pass for the new user's login.
     config = pathlib.Path(m.dir, "with-file.conf")
-    config.write_text(pathlib.Path(m.cli).read_text() + f"users_file: {m.users}\n")
-    assert "login created" in user(m, "create", "ruth", text="heir", at=types.SimpleNamespace(config=config)).stdout
-    expect(m, "ruth", "heir", "ok")
+    config.write_text(pathlib.Path(m.config).read_text() + f"users_file: {m.users}\n")
+    assert "login created" in user(m, "create", "ruth", text="heir password", at=types.SimpleNamespace(config=config)).stdout
+    expect(m, "ruth", "heir password", "ok")
 
 
 @pytest.mark.parametrize("name, password", [("dora", PASSWORD), ("sam", "right")], ids=["file", "saslauthd"])
@@ -321,7 +333,7 @@ def test_a_disabled_or_held_user_cannot_log_in_in_any_way(m, tmp_path):
         for flag, remedy in ("disabled", "enable"), ("held", "confirm"), ("held", "passwd"):
             r.put(record, {**r.get(record), flag: True})
             wait_for(lambda: attempts() == {"no"}, f"the account is {flag}")
-            said = user(m, remedy, "tess", text="new").stderr
+            said = user(m, remedy, "tess", text="new password").stderr
             if remedy == "passwd":
                 assert "application passwords were revoked: 1" in said and "phone" not in user(m, "app-password", "list", "tess").stdout
                 phone = user(m, "app-password", "add", "tess", "phone").stdout.strip()
@@ -342,10 +354,10 @@ def test_a_frontend_with_a_full_disk_is_reported_and_catches_up(m, small_disk):
         r = registry.connect(m)
         for i in range(3):  # more than the free pages of its file
             r.put(f"test/large{i}", {"text": "x" * 150_000})
-        user(m, "passwd", "fay", text="new")
+        user(m, "passwd", "fay", text="new password")
         wait_for(lambda: "No space" in problems(at).get(("accounts_outdated", at.name), ""), "the status shows it")
         filler.unlink()
-        wait_for(lambda: status_page(at)["registry"]["current"] and log_in(m, at, "fay", "new") == "ok", "the frontend has caught up")
+        wait_for(lambda: status_page(at)["registry"]["current"] and log_in(m, at, "fay", "new password") == "ok", "the frontend has caught up")
         assert log_in(m, at, "fay", "U*U") == "no" and "problem" not in status_page(at)["registry"]
     finally:
         assert m.frontends.pop().stop() == 0
@@ -362,12 +374,12 @@ def test_both_processes_of_a_takeover_get_a_new_password(m):
             assert session.login("tina", "U*U") == "ok"
             new.start()
             wait_for(new.has_started, "the new process serves")
-            user(m, "passwd", "tina", text="new")
-            wait_for(lambda: log_in(m, old, "tina", "new") == "ok", "the new process has the password")
+            user(m, "passwd", "tina", text="new password")
+            wait_for(lambda: log_in(m, old, "tina", "new password") == "ok", "the new process has the password")
             assert waiting.login("tina", "U*U") == "no"
         assert old.process.wait(30) == 0
-        user(m, "passwd", "tina", text="newer")
-        wait_for(lambda: log_in(m, old, "tina", "newer") == "ok", "the new process continues alone")
+        user(m, "passwd", "tina", text="newer password")
+        wait_for(lambda: log_in(m, old, "tina", "newer password") == "ok", "the new process continues alone")
     finally:
         assert (m.frontends.pop().stop(), new.stop()) == (0, 0)
     assert " error " not in old.text()[old.said:] + new.text()
@@ -393,8 +405,8 @@ def test_application_passwords(m):
 
 def test_while_the_directory_is_down(m):
     one = m.frontends[0]
-    user(m, "passwd", "olga", text="cluster")
-    expect(m, "olga", "cluster", "ok")
+    user(m, "passwd", "olga", text="cluster password")
+    expect(m, "olga", "cluster password", "ok")
     m.mupdate.stop()
     one.stop()
     one.start()
@@ -403,13 +415,13 @@ def test_while_the_directory_is_down(m):
     new.values.update(member="newcomer", configdirectory=m.dir + "/newcomer", imap_listen=f"127.0.0.1:{new.imap}")
     m.frontends.append(new.start())
     try:
-        wait_for(lambda: log_in(m, one, "olga", "cluster") == "ok", "the restarted frontend uses its copy")
+        wait_for(lambda: log_in(m, one, "olga", "cluster password") == "ok", "the restarted frontend uses its copy")
         wait_for(lambda: log_in(m, new, "unknown") == "busy", "a frontend without a copy cannot tell")
         assert scram(m, new, "unknown", PASSWORD) == "busy" and log_in(m, one, "unknown") == "no"
-        assert "nothing was changed" in user(m, "passwd", "olga", text="lost", at=one, status=1).stderr
-        assert "did not answer" in user(m, "passwd", "fred", text="offline", at=one).stderr
-        wait_for(lambda: log_in(m, one, "fred", "offline") == "ok", "the file is read again")
+        assert "nothing was changed" in user(m, "passwd", "olga", text="lost password", at=one, status=1).stderr
+        assert "did not answer" in user(m, "passwd", "fred", text="offline password", at=one).stderr
+        wait_for(lambda: log_in(m, one, "fred", "offline password") == "ok", "the file is read again")
     finally:
         m.mupdate.start()
-    expect(m, "olga", "cluster", "ok")
+    expect(m, "olga", "cluster password", "ok")
     assert m.frontends.pop().stop() == 0

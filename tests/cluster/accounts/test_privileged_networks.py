@@ -10,7 +10,7 @@ from api import Api, basic
 from hosts import add_address, own_network
 from issuer import Authority
 from login import WHERE, Client, plain
-from roost import PASSWORD, Murder, Raw, free_port, metric, reload, wait_for
+from roost import OPEN_BACKENDS, PASSWORD, Murder, Raw, free_port, metric, reload, wait_for
 from tools import roost
 from watched import problems
 
@@ -18,7 +18,7 @@ pytestmark = pytest.mark.smoke
 
 OFFICE, OUTSIDE, PROXY, BALANCER = "10.1.0.1", "10.2.0.1", "10.1.0.8", "10.1.0.9"
 LISTED = "10.1.0.0/24"
-KEYS = {"privileged_networks": LISTED, "allowplaintext": "yes", "login_delay_ms": 0}
+KEYS = {"privileged_networks": LISTED, "allowplaintext": "yes", "login_delay_ms": 0, "admin_networks": "127.0.0.1 10.0.0.0/8"}
 DOMAINS = {"virtdomains": "userid", "defaultdomain": "example.org"}
 
 
@@ -29,12 +29,11 @@ def network():
         yield
 
 
-@pytest.fixture(scope="module")
-def m(network, tmp_path_factory):
-    folder, ca = tmp_path_factory.mktemp("tls"), Authority()
+def start(folder, rules=None):
+    ca = Authority()
     cert, key, _ = ca.issue(folder, "server", ["server"], addresses=["127.0.0.1"], client=False)
     tls = {"tls_server_cert": cert, "tls_server_key": key, "tls_login_ca_file": ca.write(str(folder / "ca.pem"))}
-    m = Murder(users=["fred", "relay", "webmail", "chief"], limits={**KEYS, **DOMAINS}, sieve=True)
+    m = Murder(users=["fred", "relay", "webmail", "chief"], limits={**KEYS, **DOMAINS}, sieve=True, rules=rules)
     m.certified = ssl.create_default_context(cafile=tls["tls_login_ca_file"])
     m.certified.load_cert_chain(*ca.issue(folder, "admin", ["admin"])[:2])
     m.mupdate.values.update(KEYS)
@@ -45,8 +44,22 @@ def m(network, tmp_path_factory):
                               "dovecot_auth_listen": f"127.0.0.1:{m.smtp}"}, web=True)
     m.api = Api(f"127.0.0.1:{m.front.api}", basic("admin", PASSWORD))
     wait_for(lambda: m.api.request("POST", "/domains", {"name": "one.example"}).status == 201, "the cluster keeps accounts")
-    yield m
-    m.stop()
+    return m
+
+
+@pytest.fixture(scope="module")
+def m(network, tmp_path_factory):
+    cluster = start(tmp_path_factory.mktemp("tls"))
+    yield cluster
+    cluster.stop()
+
+
+@pytest.fixture(scope="module")
+def lenient(network, tmp_path_factory):
+    """Without strict_logins, every port lets an unlisted address try a login, and frontends offer SCRAM."""
+    cluster = start(tmp_path_factory.mktemp("tls"), OPEN_BACKENDS)
+    yield cluster
+    cluster.stop()
 
 
 def client(m, where, source, **more):
@@ -66,9 +79,9 @@ def request(port, source, headers, path="/api/v1/login", body=None):
 
 
 @pytest.mark.parametrize("where", [*WHERE, "backend-sieve", "frontend-sieve"])
-def test_a_right_password_is_answered_like_a_wrong_one(m, where):
+def test_a_right_password_is_answered_like_a_wrong_one(lenient, where):
     def answer(source, way, name, password):
-        with client(m, where, source) as c:
+        with client(lenient, where, source) as c:
             way(c, name, password)
             return len(c.said), c.said[-1]
 
@@ -93,16 +106,16 @@ def test_users_are_not_restricted_and_the_log_has_the_reason(m):
     wait_for(lambda: "address=10.2.0.2 user=admin mechanism=PLAIN reason=network" in m.front.login.text(), "the log line")
 
 
-def test_a_refusal_for_the_network_is_not_a_guess(m):
+def test_a_refusal_for_the_network_is_not_a_guess(lenient):
     def is_slowed_from(source):
-        before = metric(m.front, "roost_login_slowed_accounts")
+        before = metric(lenient.front, "roost_login_slowed_accounts")
         for n, way in enumerate([Client.bare, Client.login, Client.scram] * 2):
-            with client(m, "frontend-imap", source) as c:
+            with client(lenient, "frontend-imap", source) as c:
                 way(c, "chief", f"wrong{n}")
-        return metric(m.front, "roost_login_slowed_accounts") > before
-    reload(m.front, login_account_failures=1)
+        return metric(lenient.front, "roost_login_slowed_accounts") > before
+    reload(lenient.front, login_account_failures=1)
     assert not is_slowed_from("10.2.0.3") and is_slowed_from("10.1.0.3")
-    reload(m.front, login_account_failures=None)
+    reload(lenient.front, login_account_failures=None)
 
 
 def test_certificates(m):
@@ -165,17 +178,17 @@ def test_a_reload_and_host_names(m):
         assert logs_in(m, OUTSIDE, "admin") == (request(m.front.api, OUTSIDE, token.headers)[0] == 200) == is_admitted
 
 
-def test_the_status_names_a_refused_daemon(m):
+def test_the_status_names_a_refused_daemon(lenient):
     def warning():
-        return problems(m.front).get(("daemon_unlisted", "backenda1"), "")
-    assert not logs_in(m, "10.3.0.1", "frontend", "backend-imap")
+        return problems(lenient.front).get(("daemon_unlisted", "backenda1"), "")
+    assert not logs_in(lenient, "10.3.0.1", "frontend", "backend-imap")
     wait_for(lambda: "the account frontend from 10.3.0.1" in warning(), "the warning")
-    reload(m.first, privileged_networks=LISTED + " 10.3.0.1")
+    reload(lenient.first, privileged_networks=LISTED + " 10.3.0.1")
     wait_for(lambda: not warning(), "its end")
 
 
 def test_members_replicate_only_from_listed_addresses(network):
-    pair = Murder(backends={"backenda": ["backenda1", "backenda2"]}, limits={**KEYS, "privileged_networks": "10.9.0.1"})
+    pair = Murder(backends={"backenda": ["backenda1", "backenda2"]}, limits={**KEYS, "privileged_networks": "10.9.0.1"}, rules=OPEN_BACKENDS)
     for d in pair.members.values():
         d.values.update({key: d.values[key].replace("127.0.0.1", OFFICE) for key in ("sync_listen", "sync_peers")})
     for d in pair.mupdate, *pair.members.values():

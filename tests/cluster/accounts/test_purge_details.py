@@ -57,6 +57,7 @@ def test_details_leave_every_copy(m):
     pair = [m.members[name] for name in m.servers["backenda"]]
     wait_for(lambda: all(files_with(m, "vanishing", d) for d in (m.mupdate, *m.frontends, *m.members.values())), "every daemon has the details")
     absent = m.frontends[1]
+    erased = status(absent)["registry"].get("erased", 0)
     absent.stop()
     before = len(audit_log(m))
 
@@ -74,7 +75,7 @@ def test_details_leave_every_copy(m):
 
     assert files_with(m, "vanishing", absent)
     absent.start()
-    wait_for(lambda: status(absent).get("registry", {}).get("erased"), "the frontend erases its copy when it returns")
+    wait_for(lambda: status(absent).get("registry", {}).get("erased", 0) > erased, "the frontend erases its copy when it returns")
     assert not files_with(m, "vanishing", absent)
 
 

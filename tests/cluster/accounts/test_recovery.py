@@ -427,14 +427,15 @@ def test_backups_bring_the_registry_back_after_the_loss_of_all_disks():
         r = s.registry()
         subprocess.run([ROOST, "user", "passwd", "lea", "--hash", "-C", s.config], input=HASH, text=True, check=True, timeout=60)
         s.roost("user", "disable", "lea")
-        r.put("domain/example.org", {"quota_kb": 5})
-        r.put("alias/info@example.org", {"accounts": [ids[1]]})
-        s.roost("dkim", "create", "example.org")
+        r.put("domain/one.example", {"quota_kb": 5})
+        r.put("alias/info@one.example", {"accounts": [ids[1]]})
+        s.roost("dkim", "create", "one.example")
         s.roost("token", "create", "billing", "all:write")
         audit = s.roost("audit")
+        wait_for(lambda: r.get("domain/example.org"), "the default domain has its record")
         before = {kind: r.all(kind) for kind in ("site/id", "name/", "login/", "domain/", "dkim/", "alias/", "audit/")}
         secret = before["login/"][f"login/{ids[0]}"]["hash"]
-        backups = s.back_up(s.a, secret, "PRIVATE KEY", "roost token create", '"name":"billing"', "info@example.org", '"disabled":true'), s.back_up(s.b, f"account/{ids[1]}", "name/max", "info@example.org")
+        backups = s.back_up(s.a, secret, "PRIVATE KEY", "roost token create", '"name":"billing"', "info@one.example", '"disabled":true'), s.back_up(s.b, f"account/{ids[1]}", "name/max", "info@one.example")
         assert secret not in dump(s.a) and "PRIVATE KEY" not in dump(s.a)
         assert secret not in "".join(must(s.at("admin", s.a), 'GETMETADATA (DEPTH infinity) "" (/shared /private)'))
         for d in s.front.login, s.front, s.m.mupdate:
@@ -449,11 +450,11 @@ def test_backups_bring_the_registry_back_after_the_loss_of_all_disks():
             d.start()
         s.wait_for_frontend()
         wait_for(lambda: status(s.front)["registry"]["current"], "the frontend has the empty registry")
-        assert [reply[:4] for reply in look_up("example.org", "outside.test")] == ["TEMP", "TEMP"]
+        assert [reply[:4] for reply in look_up("one.example", "outside.test")] == ["TEMP", "TEMP"]
         report = s.roost("status")
         assert "no accounts yet, and waits for backenda, backendb" in report and "Upgrade" not in report
         s.a.start()
-        wait_for(lambda: look_up("example.org", "outside.test") == ["OK example.org", "NOTFOUND "], "one backup has the domains")
+        wait_for(lambda: look_up("one.example", "outside.test") == ["OK one.example", "NOTFOUND "], "one backup has the domains")
         s.b.start()
         s.wait_for_subjects("max", "max")
         wait_for(lambda: {kind: s.registry().all(kind) for kind in before} == before, "the records are back")

@@ -13,7 +13,7 @@ import revocation
 from local import Lmtp
 from project import read
 from revocation import DOMAIN, FACTOR, FOR_PAGES, PASSWORDS, WAYS, Person, Site
-from roost import PASSWORD, scram_line, wait_for
+from roost import OPEN_BACKENDS, PASSWORD, scram_line, wait_for
 
 PROMISED_S = 2
 MESSAGES = itertools.count()  # a copy of an earlier message is not pushed
@@ -76,6 +76,7 @@ THOROUGH = {"password", "disable", "session-end", "suspension", "entry-deleted"}
 INTERCHANGEABLE = {"app-password", "oauth", "certificate"}
 
 Access = collections.namedtuple("Access", "label form kind probe")
+every_loss = pytest.mark.parametrize("name, origin", [(name, origin) for name, loss in LOSSES.items() for origin in loss.origins])
 
 
 @pytest.fixture(scope="module")
@@ -85,10 +86,18 @@ def site():
     cluster.stop()
 
 
+@pytest.fixture(scope="module")
+def open_site():
+    with Site(OPEN_BACKENDS) as cluster:
+        yield cluster
+
+
 @pytest.fixture(autouse=True)
-def no_push_connection_outlives_its_test(site):
+def no_push_connection_outlives_its_test(request):
+    clusters = [request.getfixturevalue(name) for name in ("site", "open_site") if name in request.fixturenames]
     yield
-    site.pushes.disconnect()
+    for cluster in clusters:
+        cluster.pushes.disconnect()
 
 
 def enter(p, kinds, daemons, is_direct=False):
@@ -132,12 +141,17 @@ def test_every_service_and_credential_has_a_way_in():
     assert KINDS == set(credentials.values()) | {"another's"}
 
 
-@pytest.mark.smoke("app-password-password", "entry-locked-source", "line-file", "password-password", "session-end-password")
-@pytest.mark.threads("entry-deleted-source")
-@pytest.mark.parametrize("name, origin", [(name, origin) for name, loss in LOSSES.items() for origin in loss.origins])
-def test_a_loss_ends_what_rests_on_it_and_nothing_comes_back(site, name, origin):
+def check_loss(site, name, origin, is_direct):
+    """IS_DIRECT: the person enters at the master, and uses only their password at the frontends."""
     def survives(a):
+        if site.is_restricted and name == "line" and a.form == "subscription":
+            return True  # the backends lack the line; see the limits in docs/reference/isolation.md
         return (a.form not in loss.forms or a.kind not in loss.kinds) != loss.exception(a)
+
+    def returns(a):
+        if site.is_restricted and name == "password" and a.kind == "password":
+            return False  # the same hash is encrypted differently
+        return a.form in loss.returns
     loss, p = LOSSES[name], Person(site, origin, is_appointed=origin in FACTOR)
     with p.connections, site.colleague.connections:
         kinds = KINDS if origin == next(iter(loss.origins)) else {origin}
@@ -145,12 +159,13 @@ def test_a_loss_ends_what_rests_on_it_and_nothing_comes_back(site, name, origin)
             kinds = kinds - INTERCHANGEABLE
         # Postfix does not report which connection has logged in, so a loss also ends the user's older SMTP sessions.
         kinds = sorted(kinds, key=lambda kind: (kind not in loss.kinds, kind))
-        accesses = enter(p, kinds, site.frontends)
+        accesses = enter(p, [origin] if is_direct else kinds, site.frontends)
         accesses += [Access("the colleague", None, None, revocation.line_session(site.colleague, front, "imap", *site.colleague.sasl("password")))
                      for front in site.frontends]
         if name in THOROUGH and len(kinds) > 1:
             site.fail_over()
-        accesses += enter(p, kinds, [site.wait_master()], is_direct=True)
+        if is_direct:
+            accesses += enter(p, kinds, [site.wait_master()], is_direct=True)
         expect(p, accesses, lambda a: True)
         loss.cause(p)
         time.sleep(PROMISED_S)
@@ -160,7 +175,20 @@ def test_a_loss_ends_what_rests_on_it_and_nothing_comes_back(site, name, origin)
         if loss.undo:
             loss.undo(p)
             wait_for(revocation.jmap(p, site.front, p.mail_kind), "the person can log in again")
-            expect(p, [a for a in accesses if a.form != "request"], lambda a: survives(a) or a.form in loss.returns)
+            expect(p, [a for a in accesses if a.form != "request"], lambda a: survives(a) or returns(a))
+
+
+@pytest.mark.smoke("app-password-password", "entry-locked-source", "line-file", "password-password", "session-end-password")
+@pytest.mark.threads("entry-deleted-source")
+@every_loss
+def test_a_loss_ends_what_rests_on_it_and_nothing_comes_back(site, name, origin):
+    check_loss(site, name, origin, is_direct=False)
+
+
+@pytest.mark.smoke("password-password")
+@every_loss
+def test_a_loss_ends_sessions_at_an_open_backend(open_site, name, origin):
+    check_loss(open_site, name, origin, is_direct=True)
 
 
 def test_a_source_that_is_down_revokes_nothing(site):

@@ -21,7 +21,8 @@ import separated
 from api import Api, basic
 from authenticator import App, Person
 from local import Lmtp
-from roost import LOGIN_SECRET, PASSWORD, RESTRICTED, RESTRICTED_PASSWORD, TICKET_KEY, reload, scram_line, server_salt, status, wait_for, write_server_file
+from roost import (LOGIN_SECRET, OPEN_BACKENDS, PASSWORD, RESTRICTED, RESTRICTED_PASSWORD, TICKET_KEY, reload, scram_line, server_salt, status, wait_for,
+                   write_server_file)
 
 NEW_SECRET = "another-login-secret-that-only-the-tests-use"
 PROBLEMS = {"logins_unencrypted", "logins_decrypting", "login_secret_differs"}
@@ -101,14 +102,15 @@ def outcome(m, name, password=PASSWORD, at=None):
 
 
 @pytest.fixture
-def site():
-    with separated.Site({"restrict_backends": None}, public_name="mail.example.org", public_ports="https=443") as m:
+def site(request):
+    with separated.Site(getattr(request, "param", {"restrict_backends": None}), public_name="mail.example.org", public_ports="https=443") as m:
         prepare(m)
         m.create_account("ann", "backenda")
         m.http = f"127.0.0.1:{m.front.http}"
         yield m
 
 
+@pytest.mark.parametrize("site", [OPEN_BACKENDS], ids=["open-backends"], indirect=True)
 def test_every_credential_is_encrypted_erased_and_decrypted_again(site, tmp_path):
     def create_bob():
         return api.request("POST", "/users", {"name": "bob", "password": PASSWORD}, {"Idempotency-Key": "1"})
@@ -151,7 +153,7 @@ def test_access_outlasts_the_conversion_and_a_rotation_but_not_its_password():
         with contextlib.suppress(OSError, EOFError):
             return probe()
 
-    with revocation.Site() as m:
+    with revocation.Site({"restrict_backends": None}) as m:
         one, two, three = (revocation.Person(m, origin, is_admin=False) for origin in ("password", "file", "saslauthd"))
         logins = (one, "password"), (one, "app-password"), (two, "file"), (three, "saslauthd")
         with one.connections, two.connections, three.connections:

@@ -23,7 +23,8 @@ def start_cluster():
     m.saslauthd.behave = lambda *_: b"NO"
     m.companions.append(stack := contextlib.ExitStack())
     stack.callback(m.saslauthd.stop)
-    keys = {**ENDLESS, "login_trusted_networks": "127.0.0.1", "sasl_pwcheck_method": "saslauthd", "sasl_saslauthd_path": m.saslauthd.path}
+    keys = {**ENDLESS, "login_trusted_networks": "127.0.0.1", "sasl_pwcheck_method": "saslauthd", "sasl_saslauthd_path": m.saslauthd.path,
+            "sasl_mech_list": "PLAIN LOGIN SCRAM-SHA-256"}
     m.front, m.other = m.add_frontend(keys, web=True), m.add_frontend(keys)
     m.api = Api(f"127.0.0.1:{m.front.api}", basic("admin", PASSWORD))
     for name in "ann", "bea", "cleo":

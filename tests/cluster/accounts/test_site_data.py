@@ -7,7 +7,7 @@ from imap_commands import literal, messages, must, refused
 from lmtp_commands import post
 from managesieve import ManageSieve, install
 from mupdate import Mupdate
-from roost import wait_for
+from roost import OPEN_BACKENDS, wait_for
 from site_cluster import Site
 
 SORT = 'require "fileinto"; fileinto "Sorted";'
@@ -19,7 +19,7 @@ BULKY = {"/private/a": "a" * 60000, "/private/b": "b" * 30000, "/private/c": "c"
 @pytest.fixture(scope="module")
 def site():
     """Its data was stored while a frontend of an earlier release prevented accounts."""
-    m = Site(("fred", "mary", "vera", "bob"), {"sieve_maxscriptsize": "1M", "metadata_max_value": "1M", "imap_max_literal": "1M"})
+    m = Site(("fred", "mary", "vera", "bob"), {"sieve_maxscriptsize": "1M", "metadata_max_value": "1M", "imap_max_literal": "1M"}, OPEN_BACKENDS)
     m.mupdate.start()
     old = wait_for(lambda: Mupdate(m, "frontend"), "the mupdate server listens")
     old.ok("XFRONTEND", "old", "127.0.0.1:1", "", "127.0.0.1:2")

@@ -12,13 +12,16 @@ from site_cluster import Site
 from tools import run_on, write_admin_config
 
 RULES = {"virtdomains": "userid", "defaultdomain": "example.org"}
+NO_NAMING = dict.fromkeys(RULES)
+LENIENT = {**NO_NAMING, "strict_accounts": None}  # it admits names that the rules will orphan
 
 
 @pytest.fixture(scope="module")
 def site():
-    m = Site((), RULES)
+    m = Site((), RULES, NO_NAMING)
     m.start()
     m.add_frontend({**RULES, "virtdomains": "yes", "altnamespace": "no"})
+    m.run("domain", "create", "example.com")
     m.place("uma@example.com", "backenda")
     m.place("uma", "backenda")
     wait_for(lambda: m.record("site/id") and m.record("site/naming"), "the site has rules")
@@ -102,7 +105,7 @@ def wait_for_adoption(m):
 def small_site():
     with contextlib.ExitStack() as stack:
         def start(rules, user):
-            m = AliasSite((), limits=rules, loops=1)
+            m = AliasSite((), limits=rules, loops=1, rules=LENIENT)
             stack.callback(m.stop)
             return m.open({user: "backenda"}, **rules)
         yield start
@@ -144,7 +147,7 @@ def test_only_rules_that_orphan_an_account_need_a_confirmation(small_site, old, 
 
 
 def test_users_from_before_virtdomains_move_into_their_domains():
-    m = Site(())
+    m = Site((), rules=LENIENT)
     m.start()
     try:
         m.add_frontend()

@@ -9,7 +9,7 @@ from addresses import AuthClient
 from authenticator import Passkey, Person
 from hosts import add_address, edit, own_network
 from login import WHERE, Client, plain, port_of
-from roost import PASSWORD, Murder, free_port, reload, wait_for
+from roost import PASSWORD, Murder, free_port, reload, scram_line, server_salt, wait_for
 from watched import problems
 
 OFFICE, OUTSIDE = "10.1.0.1", "10.2.0.1"
@@ -17,6 +17,7 @@ KEYS = {"strict_logins": "yes", "admins": "admin robot chief@one.example", "comm
         "allowplaintext": "yes", "login_delay_ms": 0, "virtdomains": "userid", "defaultdomain": "example.org"}
 FRONT = ["frontend-imap", "frontend-pop3", "frontend-sieve"]
 INNER = [where for where in (*WHERE, "backend-sieve") if where not in FRONT]
+EARLIER_SITE = {"restrict_backends": None, "domain_admins_keep_names": None}  # so only strict_logins keeps users from backends
 ANN, APPOINTED, LISTED = "ann@one.example", "boss@one.example", "chief@one.example"
 
 
@@ -28,8 +29,11 @@ def network():
 
 
 @contextlib.contextmanager
-def strict_cluster(*members):
-    m = Murder(users=["robot", "filed"], backends={"backenda": members}, limits=KEYS, sieve=True)
+def strict_cluster(rules, *members):
+    m = Murder(users=["robot", "filed"], backends={"backenda": members}, limits=KEYS, sieve=True, rules=rules)
+    if m.is_restricted:
+        with open(m.first.values["users_file"], "a") as f:
+            f.write(scram_line("robot", PASSWORD, 4096, server_salt("backenda")))
     m.mupdate.values.update(KEYS)
     edit(pathlib.Path(m.config), "authname: admin", "authname: robot")
     m.smtp = free_port()
@@ -44,9 +48,14 @@ def strict_cluster(*members):
         m.stop()
 
 
+@pytest.fixture(scope="module", params=[None, EARLIER_SITE], ids=["new", "earlier"])
+def rules(request):
+    return request.param
+
+
 @pytest.fixture(scope="module")
-def m(network):
-    with strict_cluster("backenda1") as cluster:
+def m(network, rules):
+    with strict_cluster(rules, "backenda1") as cluster:
         yield cluster
 
 
@@ -150,9 +159,15 @@ def test_an_administrators_password_needs_the_factor_everywhere(m, tmp_path):
     assert logs_in(m, "frontend-imap", "admin")
 
 
-def check_ordinary_rights(c, name):
+def inbox_of(m, user):
+    """In the names of a domain's administrator."""
+    return f"user/{user}" if m.rules == EARLIER_SITE else f'"Other Users/{user}"'
+
+
+def check_ordinary_rights(m, c, name):
     assert not any("ann" in line for line in c.cmd('LIST "" *')[0])
-    commands = f"SETACL user/ann {name} lrx", "GETACL user/ann", "DELETE user/ann", "RENAME user/ann user/eve", "CREATE user/eve", "SETQUOTA user/ann (STORAGE 1)"
+    ann, eve = inbox_of(m, "ann"), inbox_of(m, "eve")
+    commands = f"SETACL {ann} {name} lrx", f"GETACL {ann}", f"DELETE {ann}", f"RENAME {ann} {eve}", f"CREATE {eve}", f"SETQUOTA {ann} (STORAGE 1)"
     assert [command for command in commands if succeeds(c, command)] == []
     assert succeeds(c, "SELECT INBOX")
 
@@ -163,17 +178,17 @@ def test_an_application_password_has_no_role(m, name):
     assert [where for where in FRONT if logs_in(m, where, name, password, acting_as=ANN)] == []
     assert [where for where in FRONT if logs_in(m, where, name, acting_as=ANN)] == FRONT
     with session(m, name) as desk, session(m, name, password) as phone:
-        assert succeeds(desk, "GETACL user/ann")
-        check_ordinary_rights(phone, name)
-        assert succeeds(phone, "CREATE INBOX/Notes") and succeeds(desk, "SELECT INBOX/Notes") and succeeds(desk, "GETACL user/ann")
+        assert succeeds(desk, "GETACL " + inbox_of(m, "ann"))
+        check_ordinary_rights(m, phone, name)
+        assert succeeds(phone, "CREATE INBOX/Notes") and succeeds(desk, "SELECT INBOX/Notes") and succeeds(desk, "GETACL " + inbox_of(m, "ann"))
         assert phone.cmd('LIST "" INBOX*')[0] == desk.cmd('LIST "" INBOX*')[0]
 
 
-def test_a_failover_gives_an_application_password_no_role(network):
-    with strict_cluster("backenda1", "backenda2") as m, session(m, APPOINTED, new_app_password(m, APPOINTED)) as phone:
-        check_ordinary_rights(phone, APPOINTED)
+def test_a_failover_gives_an_application_password_no_role(network, rules):
+    with strict_cluster(rules, "backenda1", "backenda2") as m, session(m, APPOINTED, new_app_password(m, APPOINTED)) as phone:
+        check_ordinary_rights(m, phone, APPOINTED)
         m.in_sync_master().kill()
-        check_ordinary_rights(phone, APPOINTED)
+        check_ordinary_rights(m, phone, APPOINTED)
 
 
 def test_the_status_names_a_member_with_an_unlisted_address(network):

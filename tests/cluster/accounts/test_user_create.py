@@ -7,8 +7,8 @@ import types
 
 import pytest
 
-from local import ADMIN, LocalMurder
-from roost import PASSWORD, ROOST, wait_for
+from local import LocalMurder
+from roost import PASSWORD, ROOST, Murder, wait_for
 
 SHA512 = "$6$saltstring$svn8UoSVapNtMuq1ukKS4tPQd8iKwSMHWjl/O817G3uBnIFNjnQJuesI68u4OTLiBFdcbYEdFCoEOfaS35inz1"  # of "Hello world!"
 FOLDERS = {"INBOX": "", "Sent": "\\Sent", "Drafts": "\\Drafts", "Trash": "\\Trash", "Junk": "\\Junk", "Archive": "\\Archive"}
@@ -62,8 +62,8 @@ def test_a_new_user_has_a_login_and_the_default_folders(site):
 
 
 def test_a_host_without_users_file_reads_a_password_only_from_its_own_pipe(site, tmp_path):
-    with open(site.daemon("frontend1")["config"]) as f:
-        (tmp_path / "admin.conf").write_text(re.sub(r"(?m)^(?!mupdate_(server|port)).*\n", "", f.read()) + f"mupdate_authname: admin\nmupdate_password: {ADMIN}\n")
+    with open(site.dir + "/cli.conf") as f:
+        (tmp_path / "admin.conf").write_text(re.sub(r"(?m)^users_file:.*\n", "", f.read()))
     command = f"{ROOST} user create -C {tmp_path}/admin.conf"
     script = f"echo secret1234 | {command} piped; printf 'loop1\\nloop2\\n' | while read name; do {command} $name; true; done"
     said = subprocess.run(["sh", "-c", script], check=True, capture_output=True, text=True).stdout
@@ -95,30 +95,32 @@ def test_an_unknown_server_leaves_no_login(site):
 
 def test_a_server_that_refuses_the_inbox_leaves_no_login(site):
     for _ in range(2):
-        r = create(site, "yves", "backenda!nowhere", "--json", text="first\n", check=False)
+        r = create(site, "yves", "backenda!nowhere", "--json", text="first password\n", check=False)
         assert r.returncode == 1 and not json.loads(r.stdout)["users"][0]["login_added"]
         with pytest.raises(imaplib.IMAP4.error, match="AUTHENTICATIONFAILED"):
-            log_in(site, "yves", "first")
+            log_in(site, "yves", "first password")
     assert "login created" in create(site, "yves").stdout
     assert folders(log_in(site, "yves")) == FOLDERS
 
 
-def test_an_existing_user_may_have_a_name_that_is_now_refused(site):
-    assert site.imap("admin").create("user/a+b")[0] == "OK"
-    assert "has an INBOX already" in create(site, "a+b").stdout
+def test_an_existing_user_may_have_a_name_that_is_now_refused():
+    with Murder(rules={"strict_accounts": None}) as m:
+        m.add_frontend()
+        m.create_user("a+b")
+        assert "has an INBOX already" in m.roost("user", "create", "a+b", text=PASSWORD + "\n").stdout
 
 
 def test_two_operators_create_one_name(site):
     argv = [ROOST, "user", "create", "twin", "--json", "--murder", site.dir]
     rivals = [subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) for _ in range(2)]
     for number, rival in enumerate(rivals):
-        rival.stdin.write(f"password{number}\n")
+        rival.stdin.write(f"password no. {number}\n")
         rival.stdin.close()
     results = [json.load(rival.stdout)["users"][0] for rival in rivals]
     assert [rival.wait() for rival in rivals] == [0, 0] and results[0]["id"] == results[1]["id"]
     winner = [result["login_added"] for result in results].index(True)
     assert not results[1 - winner]["login_added"]
-    assert folders(log_in(site, "twin", f"password{winner}")) == FOLDERS
+    assert folders(log_in(site, "twin", f"password no. {winner}")) == FOLDERS
 
 
 @pytest.mark.parametrize("text, names", [("vic\n", ["vic"]), ('\ufeffName\r\n"wes"\r\n\r\n# left\r\nxia,\r\n', ["wes", "xia"])])
@@ -139,14 +141,14 @@ def test_passwords_that_only_resemble_hashes_are_accepted(site, tmp_path):
 def test_a_table_is_checked_before_anybody_is_created(site, tmp_path):
     table = tmp_path / "users.csv"
     site.roost("alias", "add", "desk", "mary", "--murder", site.dir)
-    for rows, cause in [("tom,summer2020\n", "first row"), ("name,password\ntom,summer2020\nTom,x\n", "line 3: an earlier line"),
+    for rows, cause in [("tom,summer2020\n", "first row"), ("name,password\ntom,summer2020\nTom,winter2020\n", "line 3: an earlier line"),
                         (f"name,password\ntom,{SHA512}\n", "is a hash"), ("name,hash\ntom,summer2020\n", "line 2: "),
                         ("name,password,user\ntom,summer2020,red\n", "column 3 repeats"), ('name,password\ntom,"summer2020\nuli,x\n', "line 2: a quote is not"),
                         ("tom summer2020\n", "first row"), ("uli\ntom:summer2020\n", "first row"), ("name,pw\ntom,summer2020\n", "first row"),
                         ("name,password\ntom,{NTLM}" + "d4" * 16, "looks like a hash"),
                         ('name,password\ntom,"summer2020\nuli,x"\n', "has a line break"),
                         ("name,server\ntom,\nuli,backendz\n", "line 3: the cluster has no server"), ("name,quota\ntom,\n,1G\n", "line 3: a user name"),
-                        ("name,quota\ntom,\ndesk,\n", "line 3: desk is an alias"), ("name,password\ntom,grün\n", "UTF-8")]:
+                        ("name,quota\ntom,\ndesk,\n", "line 3: desk is an alias"), ("name,password\ntom,grünes Blatt\n", "UTF-8")]:
         table.write_text(rows, encoding="latin-1")
         r = create(site, "--csv", str(table), check=False)
         assert r.returncode == 1 and cause in r.stderr and "summer2020" not in r.stderr
@@ -169,7 +171,7 @@ def test_a_spreadsheet_may_have_a_title_further_columns_and_line_breaks(site, tm
 def test_a_table_is_created_through_a_failover(site, tmp_path):
     table = tmp_path / "users.csv"
     rows = [f'u{i};{SHA512};;"Doe; U{i}";1G' for i in range(200)]
-    table.write_text("\r\n".join(["\ufeffName;Hash;Password;Display Name;Quota", *rows, "pia;;secret1234;;", "mary;;other;;"]))
+    table.write_text("\r\n".join(["\ufeffName;Hash;Password;Display Name;Quota", *rows, "pia;;secret1234;;", "mary;;other password;;"]))
     master = site.wait_master("backenda")
     command = subprocess.Popen([ROOST, "user", "create", "--csv", table, "--murder", site.dir], stdout=subprocess.PIPE, text=True)
     wait_for(lambda: site.own_status(master)["registry"]["records"] > 300, "the master has accounts to create", pause=0.001)

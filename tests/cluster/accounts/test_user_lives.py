@@ -75,7 +75,7 @@ class World:
         return retried(lambda: set(re.findall(r"user/[^\s\"]+", " ".join(must(login(self.m, "admin"), 'LIST "" user/*')))))
 
     def restore(self, p):
-        return subprocess.run([ROOST, "undelete", f"user.{p.name}", "-C", self.m.dir + "/cli.conf"], capture_output=True, timeout=120, check=False)
+        return subprocess.run([ROOST, "undelete", f"user.{p.name}", "-C", self.m.config], capture_output=True, timeout=120, check=False)
 
     def act(self, what, p, to):
         """As an operator does: again, until it is done."""

@@ -85,6 +85,7 @@ def test_folders_on_both_servers_are_renamed_and_deleted(murder):
     m = murder
     admin, dan = person(m, "dan", "Archive")
     must(admin, "CREATE news backendb")
+    must(admin, "SETACL news anyone l")
     must(admin, "SETACL news dan lr")
     must(admin, "RENAME user/dan user/dana")
     assert "BYE" in dan.line()
@@ -170,7 +171,7 @@ def test_beside_an_older_daemon_only_mailboxes_are_renamed():
 def test_names_with_every_kind_of_character():
     """Of users with and without a domain; those whose names begin alike, or differ in `.` and `^` only, keep what they have."""
     names = ["o.neil@a.org", "o'b-x+1_~@a.org", "o.neil", "a b=c&d", "o", "o-neil"]
-    m = Murder(users=("plain",), limits={"virtdomains": "userid"})
+    m = Murder(users=("plain",), rules={"strict_accounts": None})  # which refuses some of these names
     with open(m.users, "a", encoding="utf-8") as f:
         f.writelines(scram_line(name, PASSWORD) for name in names)
     m.mupdate.values["virtdomains"] = "userid"

@@ -39,7 +39,7 @@ def test_the_account_has_its_addresses_and_storage(m):
     m.roost("quota", "set", "fred", "1M")
     m.roost("alias", "add", "sales@example.org", "fred")
     m.roost("alias", "add", "@example.org", "fred")
-    wait_for(lambda: api.get("/account")["addresses"] == ["sales@example.org"], "the alias is shown, but no catch-all")
+    wait_for(lambda: api.get("/account")["addresses"] == ["fred@example.org", "sales@example.org"], "the alias is shown, but no catch-all")
     account = api.get("/account")
     assert (account["used"], account["quota"]) == (4096, 1 << 20)
     assert m.info["frontends"][0]["imap"].endswith(f":{account['imap']['port']}")

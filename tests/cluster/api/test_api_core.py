@@ -15,7 +15,8 @@ import pytest
 import registry
 from api import PREFIX, Api, admin_api, basic, bearer, exchange, user_api
 from local import ADMIN, LocalMurder, has_ended, password_of, take_over
-from roost import Raw, wait_for
+from roost import PASSWORD, Murder, Raw, wait_for
+from site_rules import read_keys
 
 
 def start_cluster():
@@ -29,7 +30,8 @@ def api(m):
 
 @pytest.fixture
 def records(m):
-    c = registry.Registry(types.SimpleNamespace(mupdate_port=int(m.daemon("mupdate")["address"].split(":")[1])), ADMIN)
+    keys = read_keys(m.config)
+    c = registry.Registry(types.SimpleNamespace(mupdate_port=int(keys["mupdate_port"])), keys["mupdate_password"], keys["mupdate_authname"])
     yield c
     c.close()
 
@@ -48,9 +50,11 @@ def test_each_kind_of_caller_gets_in_only_at_its_port(m, api):
     assert r.status == 401 and not r.headers["WWW-Authenticate"].startswith("Basic ")
 
 
-def test_a_name_that_could_get_no_mail_is_refused(api):
-    assert "virtdomains" in api.refused(400, "POST", "/users", {"name": "ann@example.com", "password": "a long password"})
-    api.refused(404, "GET", "/users/ann@example.com")
+def test_a_name_that_could_get_no_mail_is_refused():
+    with Murder(rules={"virtdomains": None, "defaultdomain": None}) as m:
+        api = Api(f"127.0.0.1:{m.add_frontend(web=True).api}", basic("admin", PASSWORD))
+        assert "virtdomains" in api.refused(400, "POST", "/users", {"name": "ann@example.com", "password": "a long password"})
+        api.refused(404, "GET", "/users/ann@example.com")
 
 
 def test_a_token_needs_an_administrator_as_its_owner(m):
@@ -223,28 +227,29 @@ def test_each_change_of_a_user_holds_immediately_at_the_other_frontend(m, api, n
     if name == "created":
         api.post("/users", {"name": name, "password": password_of(name)})
     assert (log_in(password_of(name)), deliver()) == ("OK", 250)
-    api.patch("/users/" + name, {"password": "second"})
-    assert (log_in("second"), log_in(password_of(name))) == ("OK", "NO")
+    api.patch("/users/" + name, {"password": "second-password"})
+    assert (log_in("second-password"), log_in(password_of(name))) == ("OK", "NO")
     api.delete("/users/" + name)
-    assert (log_in("second"), log_in(password_of(name)), deliver()) == ("NO", "NO", 550)
+    assert (log_in("second-password"), log_in(password_of(name)), deliver()) == ("NO", "NO", 550)
 
 
 def test_a_session_ends_with_its_password_or_account(m):
     def session(password):
         return user_api(m, "ann", password).log_in("ann", password)
-    m.roost("user", "create", "ann", text="first\n")
-    for password, end in ("first", lambda: m.roost("user", "passwd", "ann", text="second\n")), ("second", lambda: m.roost("user", "disable", "ann")):
+    m.roost("user", "create", "ann", text="first-password\n")
+    for password, end in (("first-password", lambda: m.roost("user", "passwd", "ann", text="second-password\n")),
+                          ("second-password", lambda: m.roost("user", "disable", "ann"))):
         api = session(password)
         assert api.get("/login")["name"] == "ann"
         end()
         api.refused(401, "GET", "/login")
     m.roost("user", "enable", "ann")
     api.refused(401, "GET", "/login")
-    api = session("second")
+    api = session("second-password")
     m.roost("user", "delete", "ann")
-    m.roost("user", "create", "ann", text="second\n")
+    m.roost("user", "create", "ann", text="second-password\n")
     api.refused(401, "GET", "/login")
-    name, value = session("second").headers["Cookie"].split("=", 1)
+    name, value = session("second-password").headers["Cookie"].split("=", 1)
     began, _, signature = value.split(".")
     Api(api.address, {"Cookie": f"{name}={began}.{base64.b64encode(b'fred').decode()}.{signature}"}).refused(401, "GET", "/login")
     Api(m.info["frontends"][0]["api"], {"Cookie": "roost-console=" + value}).refused(401, "GET", "/login")

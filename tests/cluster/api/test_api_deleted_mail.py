@@ -116,6 +116,8 @@ def test_a_reused_name_has_none_of_the_earlier_mail(m):
 
 
 def test_a_domains_administrator_restores_only_in_that_domain(m):
+    for domain in "one.example", "two.example":
+        m.tool("domain", "create", domain)
     for name in "boss@one.example", "ann@one.example", "tom@two.example":
         expunge(m.add_user(name), "INBOX", "Subject: for " + name)
     m.tool("domain", "set", "one.example", "--add-admin", "boss")
@@ -133,6 +135,7 @@ def test_a_domains_administrator_restores_only_in_that_domain(m):
 
 
 def test_only_the_clusters_administrator_restores_a_domains(m):
+    m.tool("domain", "create", "three.example")
     for name in "kept", "fired":
         m.add_user(name + "@three.example")
         m.tool("domain", "set", "three.example", "--add-admin", name)
@@ -195,7 +198,7 @@ def test_pages_of_deleted_users_read_only_their_own_rows(m):
             return reads() - before
         return min(once() for _ in range(5))
 
-    come_and_go(0, folders=200)
+    come_and_go(0, folders=400)
     for numbers in (1, 2, 3), (4, 5), (6,), (2, 7):
         come_and_go(*numbers)
     complete = m.api.items("/deleted-users", q="gone")

@@ -9,18 +9,27 @@ import api_site
 import registry
 from api import Api, basic
 from login import Client
-from roost import PASSWORD, Raw
+from roost import OPEN_BACKENDS, PASSWORD, Raw
 
 NUMBERS = itertools.count()
 ALL_BUT_CLUSTER = [f"{subject}:write" for subject in "users domains aliases groups quotas rights scripts sessions mail calendars trace audit".split()]
 
 
-@pytest.fixture(scope="module")
-def site():
-    site = api_site.start()
+def running(rules=None):
+    site = api_site.start(rules=rules)
     site.other = f"127.0.0.1:{site.m.add_frontend(api_site.DOMAINS, web=True).api}"
     yield site
     site.m.stop()
+
+
+@pytest.fixture(scope="module")
+def site():
+    yield from running()
+
+
+@pytest.fixture
+def open_site():
+    yield from running(OPEN_BACKENDS)
 
 
 def as_user(site, name):
@@ -115,15 +124,16 @@ def test_nobody_with_fewer_rights_takes_the_account(site):
 
 
 @pytest.mark.parametrize("where", ["frontend", "backend"])
-def test_a_domains_administrator_has_no_power_over_them_in_imap(site, where):
+def test_a_domains_administrator_has_no_power_over_them_in_imap(request, where):
+    site = request.getfixturevalue("site" if where == "frontend" else "open_site")
     admin = appointed(site, "@one.example")
     local = admin.name.partition("@")[0]
     registry.wait_for_copies(site.m)
     with contextlib.closing(Raw((site.front if where == "frontend" else site.m.first).imap).login("boss@one.example")) as boss:
-        assert boss.cmd("STATUS user/ann (MESSAGES)")[1].startswith("OK") and local not in str(boss.cmd('LIST "" *'))
-        for command in "EXAMINE %s", "STATUS %s (MESSAGES)", "SETACL %s boss lr", "SETQUOTA %s (STORAGE 1)", "RENAME %s user/taken", "DELETE %s":
+        assert boss.cmd('STATUS "Other Users/ann" (MESSAGES)')[1].startswith("OK") and local not in str(boss.cmd('LIST "" *'))
+        for command in "EXAMINE %s", "STATUS %s (MESSAGES)", "SETACL %s boss lr", "SETQUOTA %s (STORAGE 1)", 'RENAME %s "Other Users/taken"', "DELETE %s":
             for name in local, admin.name.upper(), local + "/Sent":
-                assert boss.cmd(command % f"user/{name}")[1].startswith("NO"), (command, name)
+                assert boss.cmd(command % f'"Other Users/{name}"')[1].startswith("NO"), (command, name)
     for port in f"{where}-imap", f"{where}-pop3", f"{where}-sieve":
         assert acts_as(site, "boss@one.example", "ann@one.example", port)
         assert not any(acts_as(site, "boss@one.example", name, port) for name in (admin.name, admin.name.upper()))

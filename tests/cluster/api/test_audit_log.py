@@ -9,7 +9,7 @@ import api_site
 import registry
 from api import Api, basic
 from authenticator import App, Person
-from roost import PASSWORD, Raw, wait_for
+from roost import OPEN_BACKENDS, PASSWORD, Raw, wait_for
 
 pytestmark = [pytest.mark.threads, pytest.mark.sanitized]
 
@@ -19,6 +19,13 @@ BOSS, ANN = "boss@one.example", "ann@one.example"
 @pytest.fixture(scope="module")
 def site():
     site = api_site.start()
+    yield site
+    site.m.stop()
+
+
+@pytest.fixture
+def open_site():
+    site = api_site.start(rules=OPEN_BACKENDS)
     yield site
     site.m.stop()
 
@@ -59,10 +66,11 @@ def test_a_refused_request_is_shown_to_the_operator_and_the_callers_domain(site)
 
 @pytest.mark.smoke
 @pytest.mark.parametrize("daemon", ["frontend", "backend"])
-def test_administrators_use_of_imap_is_recorded_once(site, daemon):
+def test_administrators_use_of_imap_is_recorded_once(request, daemon):
+    site = request.getfixturevalue("site" if daemon == "frontend" else "open_site")
     port = site.front.imap if daemon == "frontend" else site.m.members["backenda1"].imap
     run_imap(port, ANN, "", f"CREATE {daemon}")
-    run_imap(port, BOSS, "", f"CREATE user/boss/{daemon}", f"SELECT user/boss/{daemon}", "EXPUNGE")
+    run_imap(port, BOSS, "", f"CREATE {daemon}", f"SELECT {daemon}", "EXPUNGE")
     run_imap(port, BOSS, ANN, f"SELECT {daemon}", "EXPUNGE", f"DELETE {daemon}/none")
     run_imap(port, "admin", "", f"SETACL user/ann/{daemon}@one.example {BOSS} lr")
     entries = [e for e in events_until(site.admin, f"{daemon}@one.example") if daemon in e["input"].get("detail", "")]

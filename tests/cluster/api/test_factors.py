@@ -11,24 +11,31 @@ from api import Api, basic, exchange
 from api_cluster import ApiCluster
 from authenticator import EDDSA, ES256, HAS_KEY, RS256, App, Passkey, Person, session_of
 from login import Client
-from roost import PASSWORD, free_port, metric, status, wait_for
+from roost import OPEN_BACKENDS, PASSWORD, free_port, metric, status, wait_for
 from slapd import HAS_SLAPD, Slapd, person as ldap_person
 from wrong_clock import Clock
 
-KEYS = {"virtdomains": "userid", "defaultdomain": "example.org", "login_delay_ms": 0, "loops": 1}
-PROTOCOLS = {"imap", "pop3", "sieve", "backend", "smtp", "jmap", "dav"}
+KEYS = {"virtdomains": "userid", "defaultdomain": "example.org", "login_delay_ms": 0, "loops": 1, "sasl_mech_list": "PLAIN LOGIN SCRAM-SHA-256"}
+PROTOCOLS = {"imap", "pop3", "sieve", "smtp", "jmap", "dav"}
 WEBMAIL = "127.0.0.8"
 TOKEN = {"name": "script", "scopes": ["users:read"]}
 
 
-def start_cluster():
+def start_cluster(rules=None):
     port = free_port()
     m = ApiCluster(({**KEYS, "trusted_proxies": WEBMAIL, "dovecot_auth_listen": f"127.0.0.1:{port}"}, KEYS), users=("filed", "listed"),
-                   backends={"backenda": ["backenda1"]}, partitions=(), limits=KEYS, sieve=True)
+                   backends={"backenda": ["backenda1"]}, partitions=(), limits=KEYS, sieve=True, rules=rules)
     m.smtp_auth = port
     m.page, m.console, m.other_page = (f"127.0.0.1:{port}" for port in (m.front.http, m.front.api, m.frontends[1].http))
     wait_for_changes(m)
     return m
+
+
+@pytest.fixture
+def open_cluster():
+    m = start_cluster(OPEN_BACKENDS)
+    yield m
+    m.stop()
 
 
 def wait_for_changes(m):
@@ -187,10 +194,12 @@ def test_codes_work_once_and_guesses_are_limited(m):
     assert not any(secret in recorded for secret in (user.factor.secret, *user.codes, *fresh))
 
 
-def test_the_password_alone_opens_nothing(m):
+@pytest.mark.parametrize("cluster, protocols", [("m", PROTOCOLS), ("open_cluster", PROTOCOLS | {"backend"})], ids=["site", "open-backends"])
+def test_the_password_alone_opens_nothing(request, cluster, protocols):
+    m = request.getfixturevalue(cluster)
     user = new_person(m, "closed")
     before = user.log_in()
-    assert opens(m, user.name) == PROTOCOLS | {"api"}
+    assert opens(m, user.name) == protocols | {"api"}
     session = user.enrol(Passkey())
     assert has_ended(before) and opens(m, user.name) == set()
     assert login_answers(m, user.name, PASSWORD) == login_answers(m, user.name, "wrong")
@@ -200,9 +209,9 @@ def test_the_password_alone_opens_nothing(m):
     refusals = [line for line in m.frontends[0].login.text().splitlines() if "login.attempt.refused" in line and user.name in line]
     assert refusals and [line for line in refusals if "needs a second factor" not in line] == []
     assert user.send(path="/login/confirmation").status == user.send(path="/login/webmail").status == 401
-    assert opens(m, user.name, user.confirmed(session).post("/account/app-passwords", {"name": "phone"})["password"]) == PROTOCOLS
+    assert opens(m, user.name, user.confirmed(session).post("/account/app-passwords", {"name": "phone"})["password"]) == protocols
     user.confirmed(session).delete("/login/factors/" + user.factor.factor_id)
-    assert has_ended(session) and has_ended(before) and opens(m, user.name) == PROTOCOLS | {"api"}
+    assert has_ended(session) and has_ended(before) and opens(m, user.name) == protocols | {"api"}
 
 
 def test_a_ticket_for_webmail(m):

@@ -5,7 +5,7 @@ import pytest
 
 import api_site
 from roost import Murder, status, wait_for, wait_for_level
-from tools import roost, write_admin_config
+from tools import roost
 
 
 @pytest.fixture(scope="module")
@@ -52,12 +52,12 @@ def test_the_default_domain_has_all_names_without_virtdomains():
     def listed(domain):
         return [json.loads(roost(kind, action, "--domain", domain, "--json", "-C", config))[kind + "s"]
                 for kind, action in (("user", "search"), ("folder", "list"), ("quota", "list"))]
-    m = Murder(limits={"defaultdomain": "example.org"}).start()
-    write_admin_config(config := m.dir + "/admin.conf", m.mupdate_port)
+    m = Murder(rules={"virtdomains": None}).start()
+    config = m.config
     with open(config, "a") as f:
         f.write("defaultdomain: example.org\n")
     wait_for_level(m)
-    m.add_frontend({"defaultdomain": "example.org"})
+    m.add_frontend()
     roost("user", "create", "ann", "--quota", "1M", "-C", config)
     roost("folder", "create", "Sales", "-C", config)
     assert all(listed("example.org")) and not any(listed("other.example"))
@@ -71,7 +71,7 @@ def test_the_cursor_of_an_earlier_release(site):
 def test_deleted_users_take_no_place_on_a_page_of_quotas(site):
     def first_page():
         return roost("quota", "list", "--limit", 3, "--from", "mailbox:A", "-C", config)
-    write_admin_config(config := site.m.dir + "/pages.conf", site.m.mupdate_port)
+    config = site.m.config
     before = first_page()
     site.admin.post("/users", {"name": "leaver", "quota": "1M"})
     roost("user", "delete", "leaver", "-C", config)

@@ -40,29 +40,29 @@ def test_a_users_life(site, admin):
         "name": "uma", "domain": "example.org", "display_name": "<b>Uma</b>", "state": "active", "login": "cluster", "quota": 2048, "used": 0}
     assert Lmtp(f"127.0.0.1:{site.front.lmtp}").deliver("a@far.example", ["uma@example.org"], b"Subject: first\r\n\r\n")[0][0] == 250
     assert Api(site.user_address, basic("uma", " pass wörd ")).get("/login")["name"] == "uma"
-    admin.refused(409, "POST", "/users", {"name": "UMA", "password": "other"})
-    changed = admin.patch("/users/uma", {"password": "second", "display_name": None, "quota": "2G", "name": "una"})
+    admin.refused(409, "POST", "/users", {"name": "UMA", "password": "other-password"})
+    changed = admin.patch("/users/uma", {"password": "second-password", "display_name": None, "quota": "2G", "name": "una"})
     assert changed == {**user, "name": "una", "display_name": None, "quota": 2 << 30, "used": changed["used"]}
-    assert can_log_in(site, "una", "second") and not can_log_in(site, "uma", "second")
-    session = Raw(site.front.imap).login("una", "second")
+    assert can_log_in(site, "una", "second-password") and not can_log_in(site, "uma", "second-password")
+    session = Raw(site.front.imap).login("una", "second-password")
     assert [admin.get("/users/una/usage")[key] for key in ("sessions", "messages")] == [1, 1]
-    assert admin.patch("/users/una", {"disabled": True})["disabled"] and not can_log_in(site, "una", "second")
+    assert admin.patch("/users/una", {"disabled": True})["disabled"] and not can_log_in(site, "una", "second-password")
     assert session.line().startswith("* BYE") and names(admin.items("/users", blocked=True)) == ["una"]
-    admin.patch("/users/una", {"disabled": False, "password_hash": scram_line("", "third").strip()[1:]})
-    assert can_log_in(site, "una", "third")
+    admin.patch("/users/una", {"disabled": False, "password_hash": scram_line("", "third-password").strip()[1:]})
+    assert can_log_in(site, "una", "third-password")
     admin.delete("/users/una")
-    assert not can_log_in(site, "una", "third")
+    assert not can_log_in(site, "una", "third-password")
     for method in "GET", "PATCH", "DELETE":
         admin.refused(404, method, "/users/una")
     again = admin.post("/users", {"name": "una"})
-    assert again["id"] != user["id"] and again["login"] is None and not can_log_in(site, "una", "third")
+    assert again["id"] != user["id"] and again["login"] is None and not can_log_in(site, "una", "third-password")
     admin.post("/users/una/purge")
     admin.refused(404, "GET", "/users/una")
 
 
 def test_a_rename_or_deletion_has_reached_a_slow_frontend_when_it_ends(site, admin):
     config = f"{site.m.dir}/slow-admin.conf"
-    write_admin_config(config, site.m.mupdate_port)
+    write_admin_config(config, site.m.mupdate_port, **site.m.keys_of("commands"))
     admin.post("/users", {"name": "slow1", "password": PASSWORD})
     with contextlib.closing(LaggingRegistry(site.m.mupdate_port)) as directory:
         slow = types.SimpleNamespace(front=site.m.add_frontend({**api_site.DOMAINS, "mupdate_port": directory.port}, web=True))
@@ -95,7 +95,7 @@ BAD_VALUES = [
 def test_bad_values_change_nothing(site, admin):
     before = admin.items("/users")
     for status, body in BAD_VALUES:
-        rest = {"display_name": "Changed", **({} if "password_hash" in body else {"password": "changed"})}
+        rest = {"display_name": "Changed", **({} if "password_hash" in body else {"password": "changed-password"})}
         admin.refused(status, "POST", "/users", {"name": "fresh", **rest, **body})
         assert "changed:" not in admin.refused(status, "PATCH", "/users/fred", {**rest, **body})
     assert admin.items("/users") == before and can_log_in(site, "fred", PASSWORD)
@@ -108,39 +108,39 @@ def test_logins_in_users_file_follow_without_a_change_of_the_file(site, admin):
     admin.patch("/users/old", {"name": "young"})
     admin.delete("/users/older")
     assert [can_log_in(site, name, PASSWORD) for name in ("old", "young", "older", "oldest")] == [False, True, False, True]
-    admin.post("/users", {"name": "older", "password": "its own"})
-    assert can_log_in(site, "older", "its own") and not can_log_in(site, "older", PASSWORD)
+    admin.post("/users", {"name": "older", "password": "its own password"})
+    assert can_log_in(site, "older", "its own password") and not can_log_in(site, "older", PASSWORD)
     assert pathlib.Path(site.m.users).read_bytes() == content
 
 
 def test_many_users_are_created_listed_and_searched(site, admin):
+    admin.post("/domains", {"name": "bücher.example"})
     users = [{"name": f"u{n:02}@bücher.example", "display_name": f'Çelik "{n}", Jörg\\'} for n in range(12)]
-    users[3].update(password="pw, 3", quota="1M")
+    users[3].update(password="password, 3", quota="1M")
     job = admin.wait(admin.request("POST", "/user-imports", {"users": [*users, {"name": "bad", "quota": 0}]}).json)
     assert job["state"] == "failed" and "users[12]" in json.dumps(job) and admin.items("/users", q="u00") == []
-    assert admin.post("/user-imports", {"users": [*users, {"name": "fred", "password": "other"}]}) == {"created": 12, "existed": 1}
-    assert can_log_in(site, "u03@xn--bcher-kva.example", "pw, 3") and can_log_in(site, "fred", PASSWORD)
+    assert admin.post("/user-imports", {"users": [*users, {"name": "fred", "password": "other-password"}]}) == {"created": 12, "existed": 1}
+    assert can_log_in(site, "u03@xn--bcher-kva.example", "password, 3") and can_log_in(site, "fred", PASSWORD)
     entries = admin.items("/audit", q="importUsers")
-    assert "pw, 3" not in json.dumps(entries) and entries[0]["input"] == {"users": [*names(users), "fred"]}
+    assert "password, 3" not in json.dumps(entries) and entries[0]["input"] == {"users": [*names(users), "fred"]}
     spelled = [f"u{n:02}@xn--bcher-kva.example" for n in range(12)]
     for query in {"domain": "BÜCHER.example"}, {"q": "çELIK"}, {"q": "JÖRG\\"}, {"q": "@XN--"}:
         assert names(admin.items("/users", limit=2 if "domain" in query else 100, **query)) == spelled
     assert names(admin.items("/users", q='"11"')) == spelled[11:] and admin.items("/users", q="state") == []
     assert "fred" in names(admin.items("/users", domain="example.org")) and admin.get("/users", domain="bücher.example", limit=12)["next"] is None
-    config = pathlib.Path(site.m.dir, "admin.conf")
-    config.write_text(f"mupdate_server: 127.0.0.1:{site.m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
-    done = subprocess.run([ROOST, "user", "search", "jörg", "--json", "-C", config], capture_output=True, check=True)
+    done = subprocess.run([ROOST, "user", "search", "jörg", "--json", "-C", site.m.config], capture_output=True, check=True)
     assert names(json.loads(done.stdout)["users"]) == spelled
 
 
 @pytest.mark.parametrize("name", [" filed@one.example", "\u00a0deputy@one.example", "New@one.example", "info@one.example"])
 def test_an_import_names_the_user_whom_it_refuses(site, name):
-    job = site.one.wait(site.one.request("POST", "/user-imports", {"users": [{"name": "new@one.example"}, {"name": name, "password": "mine"}]}).json)
+    job = site.one.wait(site.one.request("POST", "/user-imports", {"users": [{"name": "new@one.example"}, {"name": name, "password": "mine-password"}]}).json)
     assert job["error"].startswith("users[1]: ") and site.one.items("/users", q="new@") == []
 
 
 def test_a_domain_that_is_created_again_has_no_earlier_changes(site, admin):
     def appoint():
+        admin.post("/domains", {"name": "reused.example"})
         admin.post("/users", {"name": "boss@reused.example", "password": PASSWORD})
         admin.put("/domains/reused.example/admins/boss@reused.example")
         return Api(admin.address, basic("boss@reused.example", PASSWORD))
@@ -168,7 +168,7 @@ def test_a_retry_accepts_the_work_of_an_attempt_that_has_failed(site, admin):
         assert "Idempotent-Replayed" not in r.headers
         return r.status, r.json
 
-    user = {"name": "twice@again.example", "password": "first"}
+    user = {"name": "twice@again.example", "password": "first-password"}
     for request in [("POST", "/domains", {"name": "again.example"}), ("POST", "/users", user), ("POST", "/folders", {"name": "Again@again.example"}),
                     ("POST", "/aliases", {"address": "a@again.example", "targets": [user["name"]]}),
                     ("POST", "/groups", {"name": "g@again.example", "members": [user["name"]]}),
@@ -198,7 +198,7 @@ def test_logins_are_imported(site, admin):
     assert (counts["imported"], counts["privileged"]) == (1, 1) and can_log_in(site, "dove", "cot") and not can_log_in(site, "admin", "mine")
     assert admin.get("/users/dove")["state"] == "empty"
     admin.refused(409, "GET", "/users/dove/quota")
-    admin.refused(409, "POST", "/users", {"name": "dove", "password": "other"})
+    admin.refused(409, "POST", "/users", {"name": "dove", "password": "other-password"})
     admin.delete("/users/dove")
     assert not can_log_in(site, "dove", "cot")
     assert admin.post("/login-confirmations") == {"confirmed": 0, "disabled": 0}
@@ -316,7 +316,7 @@ def test_scripts(admin):
     ("POST", "/users", {"name": "new@one.example", "server": "backendb"}),
     ("GET", "/users/tom@TWO.example", None), ("GET", "/users/missing@two.example", None), ("GET", "/users?domain=two.example", None),
     ("PATCH", "/users/ann@one.example", {"name": "ann@two.example"}), ("PATCH", "/users/ann@one.example", {"name": "ann"}),
-    *(("PATCH", "/users/Deputy@one.example", body) for body in ({"password": "mine"}, {"disabled": True}, {"name": "x@one.example"}, {"held": False})),
+    *(("PATCH", "/users/Deputy@one.example", body) for body in ({"password": "mine-password"}, {"disabled": True}, {"name": "x@one.example"}, {"held": False})),
     ("DELETE", "/users/deputy@one.example", None), ("POST", "/users/deputy@one.example/app-passwords", {"name": "mine"}),
     ("PATCH", "/domains/one.example", {"quota": None}), ("PUT", "/domains/one.example/admins/ann@one.example", None),
     *(("POST", "/aliases", {"address": address, "targets": ["ann@one.example"]}) for address in ("postmaster", "@two.example", "x@example.org")),
@@ -338,15 +338,15 @@ def test_a_domains_administrator_learns_nothing_about_other_domains(site):
     assert "secret" in site.admin.refused(409, "DELETE", "/folders/Sales@one.example")
     assert "secret" not in site.one.refused(409, "DELETE", "/folders/Sales@one.example")
     assert site.one.items("/users", q="tom") == [] and names(site.one.items("/domains")) == ["one.example"]
-    site.one.refused(409, "POST", "/users", {"name": "filed@one.example", "password": "mine"})
+    site.one.refused(409, "POST", "/users", {"name": "filed@one.example", "password": "mine-password"})
 
 
 def test_a_session_or_token_cannot_become_a_password_of_an_administrator(site, admin):
-    site.one.log_in("boss@one.example", PASSWORD).refused(403, "PATCH", "/users/boss@one.example", {"password": "mine"})
+    site.one.log_in("boss@one.example", PASSWORD).refused(403, "PATCH", "/users/boss@one.example", {"password": "mine-password"})
     site.one.with_token("all:write").refused(403, "POST", "/users/boss@one.example/app-passwords", {"name": "mine"})
     site.one.patch("/users/boss@one.example", {"password": PASSWORD})
     token = admin.with_token("users:write", "domains:write")
-    for method, path, body in [("PATCH", "/users/boss@one.example", {"password": "mine"}), ("PUT", "/domains/one.example/admins/ann@one.example", None),
+    for method, path, body in [("PATCH", "/users/boss@one.example", {"password": "mine-password"}), ("PUT", "/domains/one.example/admins/ann@one.example", None),
                                ("PATCH", "/users/boss@one.example", {"name": "boss"}),
                                ("PATCH", "/users/fred", {"quota": None}), ("PATCH", "/domains/one.example", {"quota": None})]:
         assert "scope" in token.refused(403, method, path, body)
@@ -356,17 +356,17 @@ def test_a_session_or_token_cannot_become_a_password_of_an_administrator(site, a
 
 
 def test_users_of_a_server_that_is_down(site, admin):
-    admin.post("/users", {"name": "away", "password": "first", "server": "backendb"})
+    admin.post("/users", {"name": "away", "password": "first-password", "server": "backendb"})
     member = site.m.members["backendb1"]
     member.stop()
     wait_for(lambda: "problem" in admin.get("/users/away"), "the server is down")
-    assert "quota" not in admin.patch("/users/away", {"password": "second"})
-    assert admin.refused(503, "PATCH", "/users/away", {"disabled": True, "quota": "1G", "password": "third"}).startswith("changed: disabled; failed: quota")
-    assert admin.post("/users", {"name": "late", "password": "pw", "server": "backendb"})["state"] == "new"
+    assert "quota" not in admin.patch("/users/away", {"password": "second-password"})
+    assert admin.refused(503, "PATCH", "/users/away", {"disabled": True, "quota": "1G", "password": "third-password"}).startswith("changed: disabled; failed: quota")
+    assert admin.post("/users", {"name": "late", "password": "pw-password", "server": "backendb"})["state"] == "new"
     member.start()
     wait_for(lambda: admin.get("/users/late")["state"] == "active", "the server has created the INBOX")
     admin.patch("/users/away", {"disabled": False})
-    assert can_log_in(site, "away", "second")
+    assert can_log_in(site, "away", "second-password")
 
 
 def test_commands_mention_the_application_passwords_that_remain(site):

@@ -96,6 +96,7 @@ def test_a_dead_server_delays_only_its_users_and_a_restored_one_sends_nothing(m,
 
 def test_invitations_cross_the_walls_between_domains(m, new_user):
     ann = new_user("backenda")
+    m.roost("domain", "create", "b.example")
     m.admin(f"CREATE user/{FOREIGNER} backendb")
     with contextlib.closing(with_calendars(Client(m.front, FOREIGNER))) as eve:
         wait_for_attendees(ann, invite(ann, FOREIGNER.upper()), STATUS, {FOREIGNER.upper(): "1.2"})

@@ -33,7 +33,7 @@ class HangingSession(SmtpSession):
 
 @pytest.fixture(name="m")
 def cluster(tmp_path):
-    m = JmapCluster({"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, defaultdomain="example.org")
+    m = JmapCluster({"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, rules={"user_max_sent_per_hour": None})
     m.mta.RequestHandlerClass, m.mta.held, m.mta.hanging, m.mta.is_released = HangingSession, set(), [], threading.Event()
     m.learner = tmp_path / "learner"
     m.learner.write_text(LEARNER)

@@ -9,24 +9,23 @@ import pytest
 import mta
 from local import Lmtp
 from managesieve import install
-from roost import PASSWORD, ROOST, Daemon, Murder, wait_for
+from roost import PASSWORD, ROOST, Murder, wait_for
 
 
 @pytest.fixture(name="m", scope="module")
 def start(tmp_path_factory):
     sendmail = mta.Program(tmp_path_factory.mktemp("reuse") / "sendmail")
     m = Murder(users=["gone", "ann", "bob", "carl", "dora", "emil"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, sieve=True,
-               limits={"sendmail": sendmail.path, "proxy_authname": "frontend", "proxy_password": PASSWORD}).start()
+               limits={"sendmail": sendmail.path}, rules={"virtdomains": None, "defaultdomain": None}).start()
+    m.far_users = m.members["backendb1"].values["users_file"]
     m.sendmail, m.front = sendmail, m.add_frontend()
-    m.cli = Daemon(m.dir, "tool", "tool", {**m.first.values, "mupdate_authname": "admin", "mupdate_password": PASSWORD})
-    m.cli.write()
     yield m
     m.stop()
 
 
 def user(m, *commands):
     for command in commands:
-        subprocess.run([ROOST, "user", *command.split(), "-C", m.cli.config], input=PASSWORD.encode(), check=True, timeout=120)
+        subprocess.run([ROOST, "user", *command.split(), "-C", m.config], input=PASSWORD.encode(), check=True, timeout=120)
 
 
 def admin(m, daemon, command):
@@ -73,7 +72,7 @@ def delay_filing(m, tmp_path, name):
     far = m.members["backendb1"]
     m.expected.add("backend.move.auth_refused")
     (tmp_path / "users").touch(0o600)
-    (tmp_path / "users").write_text(re.sub("(?m)^backenda:.*\n", "", pathlib.Path(m.users).read_text(encoding="utf-8")))
+    (tmp_path / "users").write_text(re.sub("(?m)^backenda:.*\n", "", pathlib.Path(m.far_users).read_text(encoding="utf-8")))
     assert far.stop() == 0
     start_far(m, tmp_path / "users")
     admin(m, m.first, f"CREATE user/{name}")
@@ -88,7 +87,7 @@ def test_a_filing_waits_for_the_end_of_a_rename(m, tmp_path):
     assert far.stop() == 0
     user(m, "rename emil emile")
     outcome = wait_for(lambda: re.search(r"outbox\.job\.(\w+) .*to=user.emile.Work", m.first.text()), "the new name is tried")[1]
-    start_far(m, m.users)
+    start_far(m, m.far_users)
     assert outcome == "deferred"
     wait_for(lambda: re.search("mail.message.filed .*mbox=user.emile.Work", far.text()), "the folder has the mail")
     assert count(m, "emile") == 0
@@ -100,7 +99,7 @@ def test_a_delayed_filing_follows_the_users_own_folder(m, tmp_path):
     admin(m, m.first, "CREATE user/carl/Work")
     admin(m, m.first, "SETACL user/carl/Work anyone p")
     assert far.stop() == 0
-    start_far(m, m.users)
+    start_far(m, m.far_users)
     wait_for(lambda: re.search("mail.message.filed .*mbox=user.karl.Work", far.text()), "the renamed user has the mail")
     assert [count(m, name) for name in ("carl", "carl/Work")] == [0, 0]
 

@@ -19,7 +19,7 @@ def text(size):
 
 
 def user_with_quota(site, *limits):
-    name = f"user{next(NUMBERS)}"
+    name = f"customer{next(NUMBERS)}"
     site.create_account(name, password=f"pw-{name}")
     site.roost("quota", "set", name, *limits)
     return name

@@ -64,7 +64,7 @@ def test_calls_wait_until_the_server_has_received_a_new_account(cluster):
     with contextlib.closing(Client(cluster.front, cluster.new_name())) as user, concurrent.futures.ThreadPoolExecutor() as pool:
         with threads.stopped(cluster.first.process.pid, "registry", anywhere=True):
             cluster.admin(f"CREATE user/{user.name} backenda")
-            call = pool.submit(user.call, "Identity/set", create={"work": {"email": f"{user.name}+work@backenda"}})
+            call = pool.submit(user.call, "Identity/set", create={"work": {"email": f"{user.name}+work@example.org"}})
             with contextlib.closing(connect(cluster)) as r:
                 account = wait_for(lambda: r.account(user.name), "the directory has the account")["id"]
             with attempts(cluster.first, user.name, account) as send:

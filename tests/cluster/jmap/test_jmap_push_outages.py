@@ -68,7 +68,7 @@ def test_only_a_changed_password_ends_a_subscription(service, tmp_path):
     def is_listed(user):
         return bool(user.call("PushSubscription/get")["list"])
 
-    m = JmapCluster(**service.values, jmap="no")
+    m = JmapCluster(rules={"restrict_backends": None}, **service.values, jmap="no")  # the backends have the users' passwords
     own_file, second = tmp_path / "users", m.members["backendb1"]
     own_file.touch(0o600)
     own_file.write_text(pathlib.Path(m.users).read_text())

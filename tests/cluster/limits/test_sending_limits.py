@@ -129,7 +129,7 @@ def test_the_users_of_a_domain_share_its_limit(m):
     for name in "ann", "bob":
         m.roost("user", "create", f"{name}@shop.example", text=PASSWORD + "\n")
     api = Api(f"127.0.0.1:{m.front.api}", basic("admin", PASSWORD))
-    assert api.put("/domains/shop.example/send-limit", {"limit": 5}) == {"limit": 5, "default": 0, "sent": 0}
+    assert api.put("/domains/shop.example/send-limit", {"limit": 5}) == {"limit": 5, "default": 5000, "sent": 0}
     assert api.put("/users/bob@shop.example/send-limit", {"limit": 20}) == {"limit": 20, "default": 6, "sent": 0}
     api.refused(422, "PUT", "/users/bob@shop.example/send-limit", {"limit": -1})
     m.wait_for_count("shop.example", 0, "domain")
@@ -210,7 +210,7 @@ def test_a_malformed_request_closes_the_connection(m, text):
 
 
 def test_without_virtual_domains_a_domain_has_no_limit():
-    m = Murder(backends={"backenda": ["backenda1"]}).start()
+    m = Murder(rules={"virtdomains": None}).start()
     try:
         api = Api(f"127.0.0.1:{m.add_frontend({'domain_max_sent_per_hour': 5}, web=True).api}", basic("admin", PASSWORD))
         api.post("/domains", {"name": "plain.example"})

@@ -13,6 +13,7 @@
 #include "log.h"
 #include "login_cache.h"
 #include "login_cluster.h"
+#include "login_door.h"
 #include "login_private.h"
 #include "login_saslauthd.h"
 #include "login_sign_on.h"
@@ -393,7 +394,8 @@ bool login_find_key(void *arg, struct bytes name, struct users_key *key_r)
 
 	l->proof = (struct login_proof){ .source = LOGIN_SOURCE_CLUSTER };
 	if (!login_cluster_find(l, name, BYTES_NONE, &hash, NULL)) {
-		l->proof.is_undecided = true;
+		/* A restricted backend cannot decrypt the hash, but it refuses users anyway. */
+		l->proof.is_undecided = login_door_admits_name(l, name, NULL);
 		return false;
 	}
 	if (hash.n > 0) {

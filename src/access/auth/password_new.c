@@ -172,7 +172,7 @@ bool password_hash_check_new(const struct config *config, struct bytes text, boo
 	bool ok;
 
 	if (!is_hash)
-		return password_check_new(config, text, why) && check_password_encoding(text, why) &&
+		return check_password_encoding(text, why) && password_check_new(config, text, why) &&
 		       users_check_password(text, why);
 	ok = password_hash_plain_text(text, &plain, why) &&
 	     (plain.n == 0 || check_strict_length(config, buffer_bytes(&plain), why));

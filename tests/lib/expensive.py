@@ -162,7 +162,7 @@ def pop3_commands():
 def lmtp_commands():
     def command(text, *before, **more):
         return Command("lmtp", text.split()[0], text, before, user="", **more)
-    hello, sender, recipient = "LHLO client.example", f"MAIL FROM:<{'s' * 60}@example.org> SIZE=60000000 BODY=8BITMIME", f"RCPT TO:<{WRITER}>"
+    hello, sender, recipient = "LHLO client.example", f"MAIL FROM:<{'s' * 60}@example.org> SIZE=50000000 BODY=8BITMIME", f"RCPT TO:<{WRITER}>"
     return [
         command("LHLO " + "h" * 200, times=2000),
         *(command(text, hello, times=2000) for text in ("NOOP", "RSET", "HELP", f"VRFY {READER}")),

@@ -54,6 +54,7 @@ class Site:
 
     def start(self):
         """It may follow stop()."""
+        is_new = not self.m.frontends
         shutil.rmtree(self.dir / "queue", ignore_errors=True)
         self.queue = PostfixQueue(self.dir / "queue")
         (self.dir / "workers").write_text("")
@@ -64,11 +65,14 @@ class Site:
         os.environ["ROOST_WORKER_COSTS"] = str(self.dir / "workers")
         try:
             settings = {**self.settings, "queue_socket": self.queue.socket, "dns_resolver": f"127.0.0.1:{free_port()}"}
-            self.front = self.front.start() if self.m.frontends else self.m.add_frontend(settings, web=True)
+            self.front = self.m.add_frontend(settings, web=True) if is_new else self.front.start()
         finally:
             del os.environ["ROOST_WORKER_COSTS"]
         wait_for(lambda: all(status(daemon)["ready"] for daemon in self.daemons() if daemon.role != "login"), "all daemons are ready", self.patience)
         wait_for_level(self.m)
+        if is_new:
+            for domain in "one.example", "big.example":
+                self.must(f"roost domain create {domain}")
 
     def stop(self):
         if self.queue:
@@ -165,7 +169,8 @@ class Site:
         return output
 
     def run(self, row):
-        output = self.must(row.text, "!" not in row.marks)
+        is_refused = "!" in row.marks or ("?" in row.marks and not self.m.is_restricted)
+        output = self.must(row.text, not is_refused)
         if row.keeps:
             name, member = row.keeps.split("=")
             result = json.loads(output)

@@ -5,6 +5,7 @@ A row is `roost WORDS`, `[CALLER] METHOD PATH [BODY]`, `imap COMMAND`, `jmap MET
 
     -   it only prepares others
     !   it is refused, because the site lacks what it needs
+    ?   it is refused without restrict_backends
     &   the daemons' work afterwards belongs to it
 
 The fillers are in big.example, and the rest of the site is in one.example."""
@@ -23,7 +24,7 @@ def rows(text, reason=None, **words):
     """With a REASON, their cost may grow in proportion to the site."""
     for name, word in words.items():
         text = text.replace(name, word)
-    parts = [re.fullmatch(r"([-!&]*) ?(.*?)(?: -> (.*))?", row) for line in text.split("\n") if line.strip() for row in expand(line)]
+    parts = [re.fullmatch(r"([-!?&]*) ?(.*?)(?: -> (.*))?", row) for line in text.split("\n") if line.strip() for row in expand(line)]
     return [Row(part[2].strip(), part[1], part[3], reason) for part in parts]
 
 
@@ -207,7 +208,8 @@ HAND_OVERS = """
 
 REFUSED = """
     ! roost <quarantine release 1|quarantine delete 1|standby adopt user.x|standby drop user.x|user adopt x|user recreate $ann|user lookup $ann>
-    ! roost <promote backenda x|server forget backendb|server trust backendb|frontend forget frontend1|mailbox give-up x|partition drain backendb!x backendb!x>
+    ! roost <promote backenda x|server forget backendb|frontend forget frontend1|mailbox give-up x|partition drain backendb!x backendb!x>
+    ? roost server trust backendb
     ! POST /<quarantine/1/release|standby/user.x/adopt|users/x/adopt|missing-users/$ann/recreate|jobs/$job/cancel|servers/backendb/forget|servers/x/give-up>
     ! DELETE /<quarantine/1|standby/user.x|frontends/frontend1|users/$ann/move|folders/Sales@one.example/move|users/$ann/factors/1|login/factors/1>
     ! POST /servers/backenda/promote {"member": "x"}

@@ -475,10 +475,10 @@ def test_a_rename_without_a_job_keeps_the_account():
 
 @pytest.mark.real_time
 def test_mupdate_servers_on_etcd_share_the_work(directories_on_etcd):  # noqa: F811
-    m = new_cluster()
+    m = new_cluster(site=False)
     m.a.values["mupdate_port"], m.b.values["mupdate_port"] = ports = directories_on_etcd.ports
     m.mupdate_port = ports[0]
-    write_admin_config(m.config, ports[1], **m.keys_of("commands"))
+    write_admin_config(m.config, ports[1])
     m.a.start()
     m.b.start()
     try:

@@ -151,7 +151,8 @@ void flusher_tick(struct member_partition *p)
 {
 	struct flusher *f = p->flusher;
 	struct writer *w = p->writer;
-	uint64_t ms = clock_mono_ms() - f->flush_ms;
+	const uint64_t step_ms = store_flush_step_ms(p->store);
+	const uint64_t ms = clock_mono_ms() - (step_ms > f->flush_ms ? step_ms : f->flush_ms);
 	struct fault why;
 
 	if (f->has_unreported_failure) {

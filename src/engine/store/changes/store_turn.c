@@ -277,6 +277,11 @@ uint64_t store_flushing_bytes(const struct store *s)
 	return s->journal.is_flushing ? s->journal.flushing.bytes : 0;
 }
 
+uint64_t store_flush_step_ms(const struct store *s)
+{
+	return s->journal.step_ms;
+}
+
 uint64_t store_flushed_bytes(const struct store *s)
 {
 	return s->journal.flushed_bytes;

@@ -68,6 +68,8 @@ void store_flush_run(struct store *s);
 bool store_is_in_place(struct store *s, struct fault *why);
 /* Bytes of the flush under way; 0: there is none. */
 uint64_t store_flushing_bytes(const struct store *s);
+/* The first flush into a segment has several syncs. This is when one of them last ended, by clock_mono_ms(). */
+uint64_t store_flush_step_ms(const struct store *s);
 /* Bytes of all flushes since the opening. */
 uint64_t store_flushed_bytes(const struct store *s);
 /* End the flush. true: everything up to store_durable_lsn() is on the disk. false with WHY set: the store is failed. */

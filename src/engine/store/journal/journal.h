@@ -70,6 +70,7 @@ struct journal {
 	bool is_flushing, is_failed;
 	struct fault failure;
 	uint64_t flushes, flushed_bytes, flush_ns, entries;
+	_Atomic uint64_t step_ms; /* when the naming of a segment last made progress, by clock_mono_ms() */
 	uint64_t flushing_ns;     /* of the flush under way, written by the flusher */
 	uint64_t average_batch;   /* bytes, of recent flushes; written by the flusher */
 	pthread_mutex_t lock;     /* guards segments, count, retired, and the offsets, against views */

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "clock.h"
 #include "file.h"
 #include "journal_private.h"
 
@@ -191,14 +192,17 @@ bool journal_name_segment(struct journal *j, const struct segment *s, struct fau
 {
 	char *fresh = unnamed_path(j);
 	/* The header is synced first, so that every file with a segment's name is a segment. */
-	const bool ok = (fsync(s->fd) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s: sync", fresh)) &&
-	                (rename(fresh, s->path) == 0 ||
-	                 fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot make", s->path)) &&
-	                file_sync_dir(j->dir, why);
+	bool ok = fsync(s->fd) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s: sync", fresh);
 
+	j->step_ms = clock_mono_ms();
+	if (ok && rename(fresh, s->path) != 0)
+		ok = fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot make", s->path);
+	ok = ok && file_sync_dir(j->dir, why);
 	if (ok) {
+		j->step_ms = clock_mono_ms();
 		note_newest(j, s->first);
 		journal_write_hints(j, s->previous);
+		j->step_ms = clock_mono_ms();
 	}
 	free(fresh);
 	return ok;

@@ -87,7 +87,7 @@ class Site(LocalMurder):
     def __init__(self, rng, archive_class, settings=None):
         super().__init__(frontends=2, restart=False, settings={"journal_segment_size": "512K", **(settings or {})})
         self.rng, self.down = rng, []
-        self.old_directory = None
+        self.old_directory, self.is_directory_restored = None, False
         self.archive = archive_class and archive_class(self.dir)
         if self.archive:
             self.settings = {**self.settings, **self.archive.settings}
@@ -229,7 +229,16 @@ class Site(LocalMurder):
             return all(agreed_master([self.own_status(name) for name in self.member_names(server)], 2) for server in SERVERS)
         wait_for(has_masters, "each server has a master and a replica", PATIENCE)
         wait_for(lambda: all(self.http(f["admin"], "/readyz")[0] == 200 for f in self.info["frontends"]), "the frontends are ready", PATIENCE)
+        if self.is_directory_restored:
+            wait_for(self.trust_servers, "the restored directory has the servers' accounts", PATIENCE)
+            self.is_directory_restored = False
         wait_for(lambda: self.ask("user", "jobs")["jobs"] == [], "no job is left", PATIENCE)
+
+    def trust_servers(self):
+        """The operator follows the status's advice. Returns whether all servers have reported."""
+        for server in set(re.findall(r"roost server trust (\w+)", json.dumps(self.ask("status")))):
+            self.run("server", "trust", server)
+        return not self.own_status("mupdate")["awaited"]
 
     def folder_of(self, daemon):
         with open(self.daemon(daemon)["config"]) as f:
@@ -252,6 +261,7 @@ class Site(LocalMurder):
         self.wipe("mupdate")
         if is_replaced and self.old_directory:
             shutil.copytree(self.old_directory, self.folder_of("mupdate")[0])
+            self.is_directory_restored = True
 
     def horizon(self):
         return json.loads(http(self.daemon("mupdate")["admin"], "/status.json")[1])["registry"]["horizon"]

@@ -171,7 +171,7 @@ class Year:
         if not self.model.free_names():
             return False
         account = self.model.add(self.rng.choice(self.model.free_names()), self.rng.choice(SERVERS))
-        account.password = f"password{self.number()}"
+        account.password = f"password-{self.number():03}"
         self.command("user", "create", account.name, account.server, text=account.password + "\n")
         account.id = wait_for(lambda: self.site.show(account.name)["id"], "the account is shown", PATIENCE)
         assert [a.id for a in self.model.accounts].count(account.id) == 1, "an id is used again"
@@ -305,7 +305,7 @@ class Year:
     def change_password(self):
         if not (account := self.somebody()):
             return False
-        account.password = f"password{self.number()}"
+        account.password = f"password-{self.number():03}"
         self.command("user", "passwd", account.name, text=account.password + "\n")
 
     @step(1)
@@ -516,6 +516,18 @@ class Year:
     @step(1)
     def save_directory(self):
         self.site.save_directory()
+
+    @step(1)
+    def restore_directory(self):
+        """The frontends have lost their disks too, so only the backends have the newer accounts."""
+        if not self.site.old_directory:
+            return False
+        lost = [daemon["name"] for frontend in self.site.info["frontends"] for daemon in (frontend, frontend["login"])]
+        self.site.crash(*lost)
+        self.site.wipe(*lost)
+        self.site.lose_directory(True)
+        self.rng.shuffle(self.site.down)
+        self.site.heal()
 
     @step(2)
     def restore(self):

@@ -117,10 +117,10 @@ def test_a_claim_that_times_out_ends_with_the_message_in_the_queue(direction):
     with cluster() as m:
         one, two = m.host("one"), m.host("two")
         one.receive()
-        with schedule.faults(f"disk,{KEEPERS},3000"):
+        earlier = len(schedule.fired())
+        with hanging_syncs(two):
             one.stop()
-            wait_for(lambda: arriving(two), "the copy is fetched", 60)
-            time.sleep(1)  # the sync has begun, and the claim follows it
+            wait_for(lambda: arriving(two) and schedule.fired()[earlier:], "the copy is fetched, and the sync before the claim hangs", 60)
         with schedule.faults(f"mute,{direction}"):
             wait_for(lambda: "cannot be taken over" in two.log.read_text(), "the claim times out", 60)
             assert not two.files()

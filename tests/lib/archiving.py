@@ -6,10 +6,10 @@ from pathlib import Path
 
 from imap_commands import must
 from packed_mail import message
-from restoring import master
+from restoring import master, wait_for_first_erasure
 from roost import PASSWORD, Murder, status, wait_for
 from s3 import S3Server
-from tools import roost, write_admin_config
+from tools import roost
 
 ARCHIVE_LEVEL = 8
 USERS = ("fred", "bob", "ann", "cleo", "dan", "eve", "gus", "ida", "joe", "kim", "lea", "max")
@@ -46,8 +46,8 @@ class ArchiveWorld:
         for member in self.m.members.values():
             wait_for(lambda: status(member)["format_level"] >= ARCHIVE_LEVEL and not archive_status(member)["checking"], f"{member.name} can archive")
         self.front = self.m.add_frontend()
-        self.config = f"{self.m.dir}/admin.conf"
-        write_admin_config(self.config, self.m.mupdate_port)
+        wait_for_first_erasure(self.m)
+        self.config = self.m.config
         self.mail, self.count = {}, 0
 
     def __enter__(self):

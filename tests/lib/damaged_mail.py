@@ -6,7 +6,7 @@ import re
 import damage
 from imap_commands import must
 from restoring import World, master
-from roost import PASSWORD, status, wait_for
+from roost import status, wait_for
 from tools import roost
 
 EVENTS = ("driver.entry.damaged", "driver.entry.not_mended", "driver.stream.unreadable", "backend.move.damaged",
@@ -67,8 +67,7 @@ class DamagedWorld(World):
         found = set()
         for uid, text in self.mail.items():
             try:
-                with imaplib.IMAP4("127.0.0.1", (daemon or self.front).imap, timeout=60) as c:
-                    c.login("fred", PASSWORD)
+                with self.m.imap("fred", member=daemon or self.front) as c:
                     assert c.select("INBOX", readonly=True)[0] == "OK"
                     result, data = c.uid("FETCH", str(uid), "(BODY.PEEK[])")
             except imaplib.IMAP4.abort:  # the damage was found in the middle of the literal

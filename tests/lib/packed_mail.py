@@ -1,6 +1,5 @@
 """A cluster whose mail is in packs, and ways to damage them."""
 import base64
-import imaplib
 import random
 import shutil
 import struct
@@ -8,7 +7,7 @@ from pathlib import Path
 
 from imap_commands import must
 from restoring import World, master
-from roost import PASSWORD, status, wait_for
+from roost import status, wait_for
 from tools import roost
 
 FOLDERS = ("INBOX", "Work", "Old")
@@ -76,8 +75,7 @@ class PackedWorld(World):
 
     def read(self, daemon=None, user="fred"):
         """The user's messages by folder, from the frontend or from a member."""
-        with imaplib.IMAP4("127.0.0.1", (daemon or self.front).imap, timeout=60) as c:
-            c.login(user, PASSWORD)
+        with self.m.imap(user, member=daemon or self.front) as c:
             mail = {}
             for name in FOLDERS:
                 assert c.select(name, readonly=True)[0] == "OK"

@@ -10,7 +10,7 @@ import jmap
 from addresses import exchange, netstring
 from login import plain
 from promise_cluster import PATIENCE
-from roost import Raw
+from roost import Raw, needs_proxy, plain_response
 
 TEMPORARY_IMAP = re.compile(r"NO \[(UNAVAILABLE|INUSE|SERVERBUG)\]")
 TEMPORARY_JMAP = ("serverUnavailable", "serverFail", "serverPartialFail")
@@ -87,7 +87,8 @@ def imap(daemon, name, password):
         if not (greeting := connection.line()).startswith("* OK"):
             raise Temporary(greeting)
         session = Imap(connection)
-        if not (done := session.attempt(f'LOGIN "{name}" "{password}"')[1]).startswith("OK"):
+        login = f"AUTHENTICATE PLAIN {plain_response(name, 'frontend')}" if needs_proxy(daemon.imap, name) else f'LOGIN "{name}" "{password}"'
+        if not (done := session.attempt(login)[1]).startswith("OK"):
             raise Denied(done)
         yield session
 

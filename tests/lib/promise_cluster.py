@@ -10,8 +10,8 @@ import time
 
 import schedule
 import scratch
-from roost import (LOGIN_SECRET, PASSWORD, RESTRICTED, RESTRICTED_PASSWORD, ROOST, SMALL_SEGMENTS, TICKET_KEY, Daemon, SeparatedFrontend, agreed_master,
-                   free_port, http, is_sealing, rules_for, scram_line, write_server_file)
+from roost import (CLOSED_PORTS, LOGIN_SECRET, PASSWORD, RESTRICTED, RESTRICTED_PASSWORD, ROOST, SMALL_SEGMENTS, TICKET_KEY, Daemon, SeparatedFrontend,
+                   agreed_master, free_port, http, is_sealing, rules_for, scram_line, write_server_file)
 from site_rules import DOMAIN
 
 PATIENCE = 1800 if schedule.IS_ACTIVE else 120  # seconds after which silence is a hang
@@ -186,6 +186,7 @@ class PromiseCluster:
         members = [Service(self.dir, "backend", name, {**values, "member": name, "partition-default": f"{self.dir}/{name}/mail"})
                    for name in (f"{server}{n}" for n in range(1, count + 1))]
         for member in members:
+            CLOSED_PORTS[member.imap] = self.passwords
             member.values["sync_peers"] = " ".join(f"{peer.name}=127.0.0.1:{peer.sync}" for peer in members)
         return members
 

@@ -11,6 +11,7 @@ import schedule
 from promise_clients import TEMPORARY_IMAP, Temporary, connection_errors, literal, text_of
 from promise_cluster import PATIENCE
 from promise_model import address_of
+from roost import plain_response
 
 COPIES = "Kept"  # the folder to which IMAP clients copy
 PLAIN, TLS, COMPRESS = "plain", "TLS", "COMPRESS"
@@ -96,6 +97,7 @@ class Pipeline:
     def __init__(self, story, name, daemon, layer, rng):
         self.story, self.name, self.daemon, self.layer, self.rng = story, name, daemon, layer, rng
         self.account, self.ledger = story.model.accounts[name], story.model.ledger
+        self.proxy_response = plain_response(name, "frontend") if daemon.role == "backend" else None
 
     def __str__(self):
         return f"{self.service} ({self.layer}) at {self.daemon.name}"
@@ -142,7 +144,7 @@ class ImapPipeline(Pipeline):
     service, notice = "imap", rb"\* BYE .*\r\n\Z"
 
     def prepare(self, wire):
-        self.commands = [f"LOGIN {self.name} {self.account.password}"]
+        self.commands = [f"AUTHENTICATE PLAIN {self.proxy_response}" if self.proxy_response else f"LOGIN {self.name} {self.account.password}"]
         wire.expect("", r"\* ", r"\* OK")
         if self.layer == TLS:
             wire.expect("s STARTTLS", "s ", "s OK")
@@ -232,8 +234,8 @@ class Pop3Pipeline(Pipeline):
             wire.start_tls()
 
     def script(self):
-        self.commands = [f"USER {self.name}", f"PASS {self.account.password}",
-                         *self.rng.sample(["STAT", "RETR 1", "RETR 2", "TOP 1 0", "UIDL", "LIST", "NOOP"], 6), *self.rng.choice([(), ["QUIT"]])]
+        login = [f"AUTH PLAIN {self.proxy_response}"] if self.proxy_response else [f"USER {self.name}", f"PASS {self.account.password}"]
+        self.commands = [*login, *self.rng.sample(["STAT", "RETR 1", "RETR 2", "TOP 1 0", "UIDL", "LIST", "NOOP"], 6), *self.rng.choice([(), ["QUIT"]])]
         return "".join(command + "\r\n" for command in self.commands)
 
     def check(self, answers):

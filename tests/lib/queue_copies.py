@@ -43,8 +43,8 @@ class CopyingHost:
     def __init__(self, m, name, frontend=None, **keys):
         self.queue = PostfixQueue(f"{m.dir}/{name}-queue")
         self.dir, self.config, self.log, self.process = self.queue.dir, Path(m.dir, f"{name}-admin.conf"), Path(m.dir, f"{name}-copies.log"), None
-        write_admin_config(self.config, m.mupdate_port, **{"queue_copy_owner": frontend or name, "queue_copy_server": "backenda", "queue_copy_secret": SECRET,
-                                                           **m.keys_of("commands"), **keys})
+        keys = {"queue_copy_owner": frontend or name, "queue_copy_server": "backenda", "queue_copy_secret": SECRET, **m.keys_of("commands"), **keys}
+        write_admin_config(self.config, m.mupdate_port, m.password, **keys)
         self.start()
 
     def launch(self):

@@ -67,7 +67,7 @@ def request(key, version, value):
 
 def connect(m):
     """A session, once the mupdate server accepts updates."""
-    return wait_for(lambda: Registry(m), "the mupdate server listens").wait_until_current()
+    return wait_for(lambda: Registry(m, getattr(m, "password", PASSWORD)), "the mupdate server listens").wait_until_current()
 
 
 def wait_for_copies(m):

@@ -10,7 +10,7 @@ import tarfile
 import pytest
 
 import schedule
-from roost import RESTRICTED, RESTRICTED_PASSWORD, ROOT, scram_line
+from roost import PASSWORD, RESTRICTED, RESTRICTED_PASSWORD, ROOT, scram_line
 
 COMMIT = "812440402010dc22c861ac5167cccc05dc7952c6"
 LAST = "b561cdeacaaf96c7ff3cea8fec2335eac66e6a35"  # 0.5.0
@@ -63,8 +63,12 @@ def executable(commit=COMMIT):
 
 
 def unpack(name, murder):
-    """Give MURDER the data in tests/released/NAME.tar.xz. Its users_file predates the login process, so the frontends' account is added."""
+    """Give MURDER the data in tests/released/NAME.tar.xz. The accounts of its users_file get the tests' password, and the frontends' account is
+    added. Each stored hash remains, for the name with the prefix "stored-"."""
     with tarfile.open(f"{ROOT}/tests/released/{name}.tar.xz") as tar:
         tar.extractall(murder.dir)
-    with open(murder.users, "a") as f:
+    with open(murder.users) as f:
+        lines = [line for line in f if ":" in line and not line.startswith("#")]
+    with open(murder.users, "w") as f:
+        f.writelines(scram_line(line.partition(":")[0], PASSWORD) + "stored-" + line for line in lines)
         f.write(scram_line(RESTRICTED, RESTRICTED_PASSWORD))

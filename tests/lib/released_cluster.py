@@ -9,8 +9,10 @@ USERS = ["fred", "bob", "eve"]  # fred has stayed, bob was moved to backendb, an
 
 def cluster():
     """The cluster, not started."""
-    return Murder(users=[*USERS, "reader"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, partitions=["fast"], sieve=True,
-                  limits={"compression_level": 3, "journal_segment_size": "128K", "journal_checkpoint": "128K", "expunge_delay": 1 << 32}, site=False)
+    m = Murder(users=[*USERS, "reader"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, partitions=["fast"], sieve=True,
+               limits={"compression_level": 3, "journal_segment_size": "128K", "journal_checkpoint": "128K", "expunge_delay": 1 << 32}, site=False)
+    m.why_no_site = "it has the layout of the release that stored its data"
+    return m
 
 
 def tools(m):

@@ -1,19 +1,15 @@
 """A cluster for tests of backup, restore and undelete."""
-import os
 import re
 import subprocess
 
 from imap_commands import must
 from roost import ROOST, Murder, agreed_master, status, wait_for, wait_for_level
-from tools import write_admin_config
 
 
 class World:
     """A pair and a server of one member, each with a user; and an administrator's configuration."""
 
-    def __init__(self, sieve=False, users=("fred", "bob"), partitions=(), naming=None, **limits):
-        """NAMING: keys for the frontend as well as for the members."""
-        limits.update(naming or {})
+    def __init__(self, sieve=False, users=("fred", "bob"), partitions=(), **limits):
         self.m = Murder(users=users, backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, limits=limits,
                         sieve=sieve, partitions=partitions)
         self.m.mupdate.start()
@@ -22,12 +18,12 @@ class World:
             if name != "backenda2":
                 wait_for(lambda name=name: self.m.is_master(name), f"{name} serves")
         wait_for_level(self.m)
-        self.front = self.m.add_frontend(naming)
+        self.front = self.m.add_frontend()
+        wait_for_first_erasure(self.m)
         self.admin = self.at("admin")
         must(self.admin, "CREATE user/fred backenda")
         must(self.admin, "CREATE user/bob backendb")
-        self.config = os.path.join(self.m.dir, "admin.conf")
-        write_admin_config(self.config, self.m.mupdate_port)
+        self.config = self.m.config
 
     def at(self, user, frontend=None):
         return self.m.raw((frontend or self.front).imap).login(user)
@@ -36,6 +32,13 @@ class World:
         r = subprocess.run([ROOST, "undelete", *args, "-C", self.config], capture_output=True, text=True, timeout=120)
         assert r.returncode == rc, (args, r.stdout, r.stderr)
         return r.stdout if rc == 0 else r.stderr
+
+
+def wait_for_first_erasure(m):
+    """The encryption of a new site's credentials ends with an erasure, which packs the mail that has arrived by then."""
+    version = status(m.frontends[0])["login_process"]["sealing"]["converted"]
+    for member in m.members.values():
+        wait_for(lambda: status(member)["purge_erased"] >= version, f"{member.name} has erased the earlier records")
 
 
 def fill(c, name, count=1):

@@ -16,8 +16,7 @@ from tools import roost
 
 @pytest.fixture(scope="module", name="w")
 def world():
-    w = World(users=("fred", "bob", "ann", "anne", "cal", "dan", "eve", "eva", "gus", "hal", "ida", "kim", "jo@other.org", "jon@other.org"),
-              naming={"virtdomains": "userid", "defaultdomain": "example.org"})
+    w = World(users=("fred", "bob", "ann", "anne", "cal", "dan", "eve", "eva", "gus", "hal", "ida", "kim", "jo@other.org", "jon@other.org"))
     w.registry = registry.connect(w.m)
     yield w
     w.registry.close()
@@ -107,6 +106,7 @@ def test_a_user_of_another_domain_returns_with_login_alias_and_group(w):
     def members():
         return [m["name"] for m in json.loads(tool(w, "group", "show", "staff", "--json"))["members"] if not m["deleted"]]
     jo = "jo@other.org"
+    tool(w, "domain", "create", "other.org")
     first = create(w, jo)
     fill(w.at(jo), "Work", 2)
     logins = os.path.join(w.m.dir, "logins")

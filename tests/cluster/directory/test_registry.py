@@ -17,8 +17,8 @@ pytestmark = pytest.mark.sanitized
 
 
 @pytest.fixture
-def site():
-    m = Murder().start()
+def site(request):
+    m = Murder(rules=getattr(request, "param", None)).start()
     m.add_frontend()
     yield m
     m.stop()
@@ -77,6 +77,7 @@ def test_a_daemon_that_was_away_reads_only_the_newer_records(site):
         assert line.talks[0]["C"].count(b"XREGSINCE") > 1 and b"old/" not in line.talks[0]["S"]
 
 
+@pytest.mark.parametrize("site", [{"restrict_backends": None}], indirect=True, ids=["trusted backends"])
 def test_the_newest_record_survives_a_lost_and_an_old_directory(site):
     frontend, backend = site.frontends[0], site.first
     r = connect(site)

@@ -6,9 +6,10 @@ import types
 from concurrent.futures import ThreadPoolExecutor
 
 from imap_commands import ok
-from local import ADMIN, LocalMurder, connect, partition_of, take_over
+from local import LocalMurder, connect, partition_of, take_over
 from registry import Registry
 from roost import NO_WAIT_FOR_MASTER_S, wait_for
+from site_rules import read_keys
 
 
 def value(c, mailbox, name):
@@ -28,7 +29,8 @@ def uses(c):
 
 def wait_until_migrated(m):
     """Until then, the server's entries are stored as attributes."""
-    r = Registry(types.SimpleNamespace(mupdate_port=int(m.daemon("mupdate")["address"].split(":")[1])), ADMIN)
+    keys = read_keys(m.config)
+    r = Registry(types.SimpleNamespace(mupdate_port=int(keys["mupdate_port"])), keys["mupdate_password"], keys["mupdate_authname"])
     wait_for(lambda: (r.get("site/metadata") or {}).get("migrated") and r.ask("XREGWAIT") == "done", "the server's entries are in the registry")
     r.close()
 

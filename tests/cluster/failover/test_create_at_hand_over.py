@@ -1,8 +1,9 @@
 """Mailboxes that are made while the master hands over: an answer NO means that there is none."""
 import threading
 
-from local import LocalMurder, password_of
-from roost import Raw, wait_for
+from local import LocalMurder
+from roost import Raw, plain_response, wait_for
+from site_rules import read_keys
 
 MAKERS, HAND_OVERS = 8, 8
 
@@ -10,9 +11,9 @@ MAKERS, HAND_OVERS = 8, 8
 class Maker(threading.Thread):
     """Makes one mailbox after the other, each name once, at whichever member serves."""
 
-    def __init__(self, ports, number, stop):
+    def __init__(self, ports, login, number, stop):
         super().__init__()
-        self.ports, self.number, self.stop = ports, number, stop
+        self.ports, self.login, self.number, self.stop = ports, login, number, stop
         self.count, self.refused = 0, {}
         self.start()
 
@@ -28,7 +29,7 @@ class Maker(threading.Thread):
         c = Raw(port)
         try:
             c.line()
-            done = c.cmd(f"LOGIN fred {password_of('fred')}")[1]
+            done = c.cmd(self.login)[1]
             while done.startswith("OK") and not self.stop.is_set():
                 self.count += 1
                 name = f"n{self.number}-{self.count}"
@@ -43,8 +44,10 @@ def test_a_mailbox_that_was_refused_is_not_there():
     with LocalMurder(["fred"], pairs=1) as m:
         m.wait_in_sync("backenda")
         ports = [int(m.daemon(n)["imap"].rsplit(":", 1)[1]) for n in m.member_names("backenda")]
+        keys = read_keys(m.daemon("frontend1-login")["config"])
+        login = "AUTHENTICATE PLAIN " + plain_response("fred", keys["proxy_authname"], keys["proxy_password"])
         stop = threading.Event()
-        makers = [Maker(ports, n, stop) for n in range(MAKERS)]
+        makers = [Maker(ports, login, n, stop) for n in range(MAKERS)]
         for _ in range(HAND_OVERS):
             before = sum(k.count for k in makers)
             wait_for(lambda: sum(k.count for k in makers) > before + 50, "mailboxes are made")

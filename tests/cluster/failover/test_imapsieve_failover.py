@@ -15,7 +15,7 @@ COPIES = 512
 @pytest.fixture(name="m", scope="module")
 def start():
     m = Murder(users=("fred", "bob", "ann", "carl"), backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, sieve=True,
-               limits={"proxy_authname": "frontend", "proxy_password": PASSWORD, "log_level": "info"}).start()
+               limits={"log_level": "info"}).start()
     m.front = m.add_frontend({"log_level": "info"})
     admin = m.raw(m.front.imap).login("admin")
     for user in "fred", "bob", "ann", "carl":

@@ -12,9 +12,9 @@ from roost import Murder, wait_for
 
 
 @pytest.fixture(name="m", scope="module")
-def start():
+def start(request):
     smtp = mta.Smtp()
-    m = Murder(backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, sieve=True,
+    m = Murder(backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, sieve=True, rules=getattr(request, "param", None),
                limits={"smtp_backend": "host", "smtp_host": smtp.address}).start()
     m.front, m.smtp = m.add_frontend(), smtp
     with contextlib.closing(m.raw(m.front.imap).login("admin")) as c:
@@ -35,6 +35,7 @@ def count(m, mailbox):
         return int(re.search(r"MESSAGES (\d+)", c.cmd(f"STATUS {mailbox} (MESSAGES)")[0][0])[1])
 
 
+@pytest.mark.parametrize("m", [{"spam_to_junk": None}], indirect=True, ids=["unfiltered"])
 def test_without_a_script_the_folders_server_answers(m):
     assert deliver(m, ["bob+Far"]) == [250] and deliver(m, ["bob+Far", "bob"]) == [250, 250]
     assert (count(m, "Far"), count(m, "INBOX")) == (2, 1)

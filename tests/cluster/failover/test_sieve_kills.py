@@ -49,10 +49,10 @@ class Sender(Worker):
         super().__init__(self.deliver)
 
     def is_accepted(self, n):
-        text = f"To: {self.user}@example.com\r\nMessage-ID: <{self.user}-{n}@x>\r\nSubject: {n}\r\nX-Pair: {n // 2}\r\n\r\ntext\r\n"
+        text = f"To: {self.user}@example.org\r\nMessage-ID: <{self.user}-{n}@x>\r\nSubject: {n}\r\nX-Pair: {n // 2}\r\n\r\ntext\r\n"
         try:
             self.c = self.c or Lmtp(f"127.0.0.1:{self.m.frontends[0].lmtp}")
-            (code, said), = self.c.deliver(f"{self.user}-{n // 5}@example.org", [f"{self.user}@example.com"], text.encode())
+            (code, said), = self.c.deliver(f"{self.user}-{n // 5}@example.org", [f"{self.user}@example.org"], text.encode())
         except (OSError, EOFError, Refused):
             code, said = 400, ""
         assert code < 500, said

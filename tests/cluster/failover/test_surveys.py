@@ -9,7 +9,7 @@ import pytest
 import registry
 from managesieve import ManageSieve, install
 from roost import Murder, free_port, metric, status, wait_for, wait_for_level
-from tools import roost, write_admin_config
+from tools import roost
 
 SURVEYS = {"mailbox-survey", "registry-survey"}
 QUIET_READS = 1500  # in a second, of all daemons together
@@ -29,8 +29,7 @@ class Pair:
         self.m = Murder(backends={"backenda": ["one", "two"]}, limits={"log_level": "info"}, partitions=("slow",), loops=1, sieve=True)
         self.m.mupdate.admin = free_port()
         self.m.mupdate.values["admin_listen"] = f"127.0.0.1:{self.m.mupdate.admin}"
-        self.config = self.m.dir + "/admin.conf"
-        write_admin_config(self.config, self.m.mupdate_port)
+        self.config = self.m.config
 
     def start(self):
         self.m.start_pair()
@@ -108,7 +107,8 @@ def test_hand_overs_and_starts_at_two_sizes(pair):
     per_user = {name: (large[name] - small[name]) / 300 for name in small}
     # A start verifies the checksums of the registry, with its index, and of small files, which reads each of their records once.
     # A connection reads the registry's digests, which are few at the first size, and nearly all 1,024 at the second.
-    limits = {"replica": 150, "mupdate": 55, "frontend": 31, "beside replica": 8, "beside frontend": 8, "beside mupdate": 15}
+    # A member that starts also counts the domains' usage, with 18 reads for a user's folders.
+    limits = {"replica": 150 + 18, "mupdate": 55, "frontend": 31, "beside replica": 8, "beside frontend": 8, "beside mupdate": 15}
     assert not {name: reads for name, reads in per_user.items() if reads >= limits.get(name, 5)}
 
 

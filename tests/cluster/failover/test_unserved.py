@@ -15,7 +15,7 @@ import schedule
 from promise_clients import Denied, Temporary, connected, deliver, imap, managesieve, pop3, text_of
 from promise_cluster import PAIR_AND_SINGLE, PromiseCluster, until_empty
 from promise_story import concurrently
-from roost import PASSWORD, RESTRICTED, SeparatedFrontend, reload, scram_line
+from roost import PASSWORD, RESTRICTED, SeparatedFrontend, reload, write_server_file
 
 pytestmark = pytest.mark.skipif(not schedule.IS_ACTIVE, reason="only the scheduler injects these faults")
 
@@ -216,13 +216,9 @@ def test_a_wrong_proxy_password_and_its_correction_move_nothing(servers):
 
 def test_a_master_that_alone_rejects_the_frontend_is_replaced():
     with site(PAIR_AND_SINGLE) as cluster:
-        with open(cluster.mupdate.values["users_file"]) as f:
-            lines = [scram_line(RESTRICTED, "other") if line.startswith(RESTRICTED + ":") else line for line in f]
         broken = partner_of(cluster, cluster.master("backenda"))
         broken.end()
-        broken.values["users_file"] = f"{cluster.dir}/other-users"
-        with open(os.open(broken.values["users_file"], os.O_WRONLY | os.O_CREAT, 0o600), "w") as f:
-            f.writelines(lines)
+        broken.values["users_file"] = write_server_file(f"{cluster.dir}/other-users", "backenda", {**cluster.passwords, RESTRICTED: "other"})
         broken.start()
         until_empty(cluster.unpaired_servers, "the pair is in sync")
         cluster.run("failover", "backenda").check_returncode()

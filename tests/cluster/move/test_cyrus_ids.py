@@ -8,7 +8,7 @@ import pytest
 
 from imap_commands import append, must
 from receiving import Sender, guid, mail, mailbox, record
-from roost import FORMAT_LEVEL, ROOST, Murder, free_port, http, wait_for
+from roost import FORMAT_LEVEL, OPEN_BACKENDS, ROOST, Murder, free_port, http, wait_for
 
 A, B = mail("in a thread"), mail("alone")
 THREAD = "00ab54a98ceb1f0a"
@@ -16,8 +16,9 @@ IDS = [("M" + guid(A)[:24], f"(T{THREAD})"), ("M" + guid(B)[:24], "NIL")]
 
 
 @pytest.fixture(name="m", scope="module")
-def cluster():
-    m = Murder(["ann", "bob", "cleo", "dave", "eve"], {"backenda": ["a1", "a2"], "backendb": ["b1"]}, partitions=["fast"])
+def cluster(request):
+    m = Murder(["ann", "bob", "cleo", "dave", "eve"], {"backenda": ["a1", "a2"], "backendb": ["b1"]}, partitions=["fast"],
+               rules=getattr(request, "param", None))
     for member in m.members.values():
         member.csync = free_port()
         member.values["csync_listen"] = f"127.0.0.1:{member.csync}"
@@ -98,6 +99,7 @@ def test_restore_adds_only_what_is_missing_with_its_ids(m):
     assert ids(c) == IDS[::-1]
 
 
+@pytest.mark.parametrize("m", [OPEN_BACKENDS], indirect=True, ids=["open backends"])
 def test_users_cannot_choose_ids(m):
     for port in m.frontends[0].imap, m.in_sync_master().imap:
         assert m.raw(port).login("ann").cmd(f"APPEND INBOX XCYRUSIDS T{THREAD} {{1+}}\r\nx")[1].startswith("BAD XCYRUSIDS is for")

@@ -161,6 +161,7 @@ def test_a_failover_during_the_copy_loses_nothing(w):
     must(w.admin, "DELETE user/bob/Large")
     must(w.admin, "XFER user/bob backenda")
     name = json.loads(w.undelete("user.bob.Large", "--list", "--json"))["mailboxes"][0]["kept_as"]
+    must(w.m.raw(w.m.members["backendb1"].imap).login("admin"), f'XKEPT "OFFER" "{name}" "backenda"')
     old = master(w)
     before = status(old)["applied"]
     c = w.m.raw(old.imap).login("admin")

@@ -9,6 +9,7 @@ import pytest
 
 from imap_commands import append, must
 from move_workload import Mta, Worker, deliver, idle, login, move_and_kill, person, picture, same, start, store
+from registry import connect
 from retrying import retried
 from roost import send_signal, wait_for
 from tools import tool
@@ -170,6 +171,7 @@ def test_xfer_fails_if_its_server_has_missed_that_the_move_was_given_up():
     send_signal(source, signal.SIGSTOP)
     m.mupdate.kill()
     m.mupdate.start()
+    connect(m).close()
     assert tool(m, "move", "--cancel", "fred")[0] == 0
     for pid in source, target:
         send_signal(pid, signal.SIGCONT)

@@ -6,7 +6,6 @@ import pytest
 from fixtures import own_murder as murder  # noqa: F401
 from local import Lmtp
 from roost import ROOST, Murder
-from tools import write_admin_config
 
 pytestmark = pytest.mark.sanitized
 
@@ -18,9 +17,7 @@ def start_cluster():
 
 
 def move(m, server):
-    config = m.dir + "/cli.conf"
-    write_admin_config(config, m.mupdate_port)
-    r = subprocess.run([ROOST, "user", "move", "fred", server, "-C", config], capture_output=True, text=True, timeout=60, check=False)
+    r = subprocess.run([ROOST, "user", "move", "fred", server, "-C", m.config], capture_output=True, text=True, timeout=60, check=False)
     assert (r.returncode, r.stderr) == (0, "") and r.stdout.endswith(f"user.fred is on {server}\n")
 
 

@@ -4,7 +4,6 @@ import contextlib
 import os
 import re
 import shutil
-import tarfile
 
 import pytest
 
@@ -12,7 +11,8 @@ from cyrus_murder import records
 from local import LocalMurder
 from partitioned import Server, admin, homes, status
 from receiving import Receiving, Sender, mail
-from roost import ROOT, Murder, wait_for
+from released import unpack
+from roost import Murder, wait_for
 from tools import headings, run_on
 
 USERS = ["fred", "bob", "mary"]
@@ -156,8 +156,7 @@ def test_the_number_is_raised_by_a_rolling_restart_and_lowered_without_hiding_ma
 def test_stored_data_gets_writers_by_one_line(writers):
     m = Murder(users=["bob"], limits={"journal_segment_size": "128K", "index_map_size": "16M", "writers": writers}, site=False)
     os.rmdir(f"{m.dir}/mupdate")
-    with tarfile.open(f"{ROOT}/tests/released/level-4.tar.xz") as tar:
-        tar.extractall(m.dir)
+    unpack("level-4", m)
     m.start()
     for i in range(8):
         m.create_user(f"u{i}")

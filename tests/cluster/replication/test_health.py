@@ -118,6 +118,7 @@ def test_the_other_pages():
             code, text = m.http(d["admin"], "/")
             assert code == 200 and "<html" in text.lower()
             assert m.http(d["admin"], "/nothing")[0] == 404
+        wait_for(lambda: "erased" not in m.roost("status", "--murder", m.dir).stdout, "the new site's erasure has ended")
         out = m.roost("status", "--murder", m.dir).stdout
         assert max(len(line) for line in out.splitlines()) <= 100, out
         assert "backenda1" in out and "backendb2" in out and "frontend1" in out

@@ -68,6 +68,7 @@ def test_hand_overs_among_three():
         assert not [a for x in load.senders for a in x.answers if a[2] != 250]
         s.dumps_equal()
         check(s, [load], SEED + 1)
+        wait_for(lambda: "erased" not in s.roost("status", s.first).stdout, "the new site's erasure has ended")
         out = s.roost("status", s.first).stdout
         assert all(len(line) <= 100 for line in out.splitlines()), out
         assert all(m.name in out for m in members) and out.count("in-sync") == 3, out

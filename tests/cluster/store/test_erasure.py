@@ -9,6 +9,7 @@ from imap_commands import append, must
 from local import Lmtp
 from move_workload import login, start
 from recovering import Site
+from restoring import wait_for_first_erasure
 from roost import metric, reload, status, wait_for
 from tools import dump, run_on, tool
 from traces import Secret, traces
@@ -20,6 +21,7 @@ SERVERS = {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}
 def start_cluster():
     m = start(SERVERS, limits={"expunge_delay": 0})
     wait_for(m.in_sync_master, "the pair is in sync")
+    wait_for_first_erasure(m)
     create(m, "bob")
     return m
 
@@ -73,9 +75,10 @@ def test_purge_erases_packed_and_new_mail(m):
     with open(members[0].values["partition-default"] + "/journal/0000000000000001.seg.damaged-1", "wb") as f:
         f.write(new.message)
 
+    cleanups = m.members["backendb1"].text().count("driver.cleanup.started")
     code, text = tool(m, "delete", "fred", "--purge", "--wait")
     assert code == 0 and "backenda1: erased" in text and "backenda2: erased" in text, text
-    assert "driver.cleanup" not in m.members["backendb1"].text(), "a server that never had the user is left alone"
+    assert m.members["backendb1"].text().count("driver.cleanup.started") == cleanups, "a server that never had the user is left alone"
     deliver(m, "bob", "later")
     for member in members:
         assert not traces(member, packed.needles) and not traces(member, {**new.needles, "metadata": [b"a private remark"]})

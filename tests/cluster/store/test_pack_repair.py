@@ -1,5 +1,4 @@
 """Damaged and missing packs are found, named and repaired from the other member."""
-import imaplib
 import random
 import re
 import shutil
@@ -9,7 +8,7 @@ import pytest
 
 from imap_commands import must
 from packed_mail import FOLDERS, PackedWorld, find_attachment, find_text, flip, packs, packs_dir, remove_catalog
-from roost import PASSWORD, kill_together, status, wait_for
+from roost import kill_together, status, wait_for
 from tools import roost
 
 EVENTS = ("store.pack.damaged", "store.pack.missing", "store.pack.unreadable", "driver.pack.not_repaired", "driver.entry.damaged",
@@ -116,8 +115,7 @@ def test_a_query_repairs_a_structure_that_it_cannot_read(world):
         replica.values["verify_rate"] = 0
         replica.start()
         fail_over(world)
-        with imaplib.IMAP4("127.0.0.1", replica.imap, timeout=60) as c:
-            c.login("fred", PASSWORD)
+        with world.m.imap("fred", member=replica) as c:
             for name, mail in world.mail.items():
                 c.select(name, readonly=True)
                 result, (found,) = c.uid(*command.split())

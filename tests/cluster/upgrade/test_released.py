@@ -15,7 +15,8 @@ from tools import run
 @pytest.fixture(params=["stored", "level-4"])
 def stored(request):
     """A murder that has not been started, with all of it in its places."""
-    m = Murder(users=["bob"], limits={"journal_segment_size": "128K", "journal_checkpoint": "128K", "expunge_delay": str(1 << 32)})
+    m = Murder(users=["bob"], limits={"journal_segment_size": "128K", "journal_checkpoint": "128K", "expunge_delay": str(1 << 32)}, site=False)
+    m.why_no_site = "it has the layout of the release that stored its data"
     m.mupdate.write()
     m.first.write()
     os.rmdir(f"{m.dir}/mupdate")
@@ -47,6 +48,7 @@ def test_stored_data_is_read_and_written_to(stored):
     run("verify", "-C", config)
     m.start()
     f = m.add_frontend()
+    m.raw(f.imap).login("stored-fred", "secret").close()
     before = text(m, "emailids").splitlines()
     assert emailids(m) == before
     c = Lmtp(f"127.0.0.1:{f.lmtp}")

@@ -53,6 +53,7 @@ static struct {
 	/* The job's own. */
 	bool is_scanning;
 	struct buffer scanned; /* the last key of the scan so far */
+	bool awaits_level;     /* the end of the encryption is not journaled until an erasure can be requested */
 
 	pthread_mutex_t lock; /* guards the rest */
 	uint64_t term;
@@ -154,6 +155,9 @@ static bool end_purge(struct journal_round *r, struct bytes key)
 		if (lock_journaled())
 			(void)map_put(&journaled.purges, key, &journaled);
 		(void)pthread_mutex_unlock(&journaled.lock);
+	} else if (bytes_equal_str(key, SEALING_RECORD) && store_format_level(first) < STORE_LEVEL_ERASURE) {
+		journaled.awaits_level = true;
+		return false;
 	} else if (r->erasure == 0 && store_format_level(first) >= STORE_LEVEL_ERASURE &&
 	           (bytes_equal_str(key, SEALING_RECORD) ||
 	            purge_erasure_concerns(r->backend, r->t, bytes_from(key, strlen(PURGE_RECORDS))))) {
@@ -407,6 +411,10 @@ static bool journal_registry(struct task *t)
 {
 	bool ok = true;
 
+	if (journaled.awaits_level && store_format_level(t->backend->stores->stores[0]) >= STORE_LEVEL_ERASURE) {
+		journaled.awaits_level = false;
+		(void)add_changed_key(BYTES_LIT(SEALING_RECORD));
+	}
 	while (ok && catch_up_is_idle(t->backend->catch_up)) {
 		struct journal_round r = { .backend = t->backend };
 
@@ -420,7 +428,7 @@ static bool journal_registry(struct task *t)
 	/* After a failure, the next round of forgetting repeats it. */
 	if (ok && catch_up_is_idle(t->backend->catch_up) && atomic_exchange(&wants_pruning, false))
 		(void)registry_backup_prune(t);
-	return ok;
+	return ok && !journaled.awaits_level;
 }
 
 static void note_forgetting(void *arg, struct bytes name)

@@ -9,8 +9,9 @@ from imap_commands import append, must
 from local import Lmtp
 from move_workload import login, start
 from recovering import Site
+from registry import wait_until_journaled
 from restoring import wait_for_first_erasure
-from roost import metric, reload, status, wait_for
+from roost import Murder, metric, reload, status, wait_for
 from tools import dump, run_on, tool
 from traces import Secret, traces
 from watched import problems
@@ -61,6 +62,22 @@ def expunge_last(m, user):
 
 
 @pytest.mark.sanitized
+def test_a_server_whose_second_member_joins_late_erases_the_unencrypted_credentials():
+    """Its format level allows no erasure until then."""
+    m = Murder(backends={"backenda": SERVERS["backenda"]})
+    first, second = m.members.values()
+    try:
+        for daemon in m.mupdate, first:
+            daemon.start()
+        m.wait_until_ready()
+        m.add_frontend()
+        wait_until_journaled(m, first)
+        second.start()
+        wait_for_first_erasure(m)
+    finally:
+        m.stop()
+
+
 def test_purge_erases_packed_and_new_mail(m):
     members = pair(m)
     create(m, "fred")

@@ -11,6 +11,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 import released
+from login import WITH_SCRAM
 from network import own_address
 from roost import PASSWORD, Murder, free_port
 
@@ -77,7 +78,8 @@ def place(request, tmp_path):
         pytest.skip("this machine has loopback only")
     cert, key = certificate(tmp_path, address)
     tls = {"tls_server_cert": cert, "tls_server_key": key, "tls_client_ca_file": cert}
-    m = Murder(users=["fred"], notes_logins=True, backends={"backenda": ["backenda1", "backenda2"]}, limits={"log_level": "info", **tls})
+    m = Murder(users=["fred"], notes_logins=True, backends={"backenda": ["backenda1", "backenda2"]}, limits={"log_level": "info", **tls},
+               rules={"privileged_networks": address})
     for d in [m.mupdate, *m.members.values()]:
         d.values.update({k: str(v).replace("127.0.0.1", address) for k, v in d.values.items() if k.endswith("_listen") or k in ("sync_peers", "mupdate_server")})
         d.values.update(tls)
@@ -86,7 +88,7 @@ def place(request, tmp_path):
         "proxy_password": PASSWORD, "mupdate_server": address, "mupdate_port": m.mupdate_port, "mupdate_authname": "frontend",
         "mupdate_password": PASSWORD, "imap_listen": f"{address}:{free_port()}", "imaps_listen": f"{address}:{free_port()}",
         "lmtp_listen": f"{address}:{free_port()}", "pop3_listen": f"{address}:{free_port()}", "pop3s_listen": f"{address}:{free_port()}",
-        "admin_listen": f"127.0.0.1:{free_port()}", **tls})
+        "admin_listen": f"127.0.0.1:{free_port()}", **(WITH_SCRAM if m.is_site else {}), **tls})
     for d in [m.mupdate, *m.members.values(), front]:
         if old and (d is front) == (old == "frontend"):
             d.executable = released.executable()

@@ -9,7 +9,7 @@ from login import Client
 from mupdate import Mupdate
 from network import own_address
 from pop3 import Pop3
-from roost import PASSWORD, Murder, http, wait_for
+from roost import OPEN_BACKENDS, PASSWORD, Murder, http, wait_for
 
 pytestmark = pytest.mark.real_time
 
@@ -19,7 +19,7 @@ def start_cluster():
     address = own_address()
     if address is None:
         pytest.skip("this machine has loopback only")
-    m = Murder(users=["fred", "bob"], limits={"allowplaintext_daemons": "yes"})
+    m = Murder(users=["fred", "bob"], limits={"allowplaintext_daemons": "yes"}, rules={**OPEN_BACKENDS, "privileged_networks": address})
     m.address = address
     for key in "imap_listen", "lmtp_listen", "pop3_listen":
         m.first.values[key] = m.first.values[key].replace("127.0.0.1", address)

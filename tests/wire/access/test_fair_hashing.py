@@ -20,6 +20,8 @@ def start_cluster():
     with open(m.users, "a") as f:
         f.write(scram_line("deputy", PASSWORD))
     m.front = m.add_frontend({**DOMAINS, "admins": "admin deputy"}, web=True)
+    for domain in "modest.example", "one.example", "two.example":
+        m.roost("domain", "create", domain)
     api = Api(f"127.0.0.1:{m.front.api}", basic("admin", PASSWORD))
     wait_for(lambda: api.request("POST", "/users", {"name": "bob@modest.example", "password": PASSWORD}).status == 201, "the cluster keeps accounts")
     for name in "ann@one.example", "tom@two.example":

@@ -15,6 +15,7 @@ from roost import PASSWORD, ROOST, reload, wait_for
 from signed_dns import quoted
 
 NAMING = {"virtdomains": "userid", "defaultdomain": "example.org"}
+LENIENT = {"strict_accounts": None}  # a user brings a new domain along
 
 
 @pytest.fixture(scope="module")
@@ -89,7 +90,7 @@ def test_a_new_key_signs_only_when_its_record_is_published(m):
     assert list(keys(m, "turn.example")) == ["active"]
 
 
-@with_rules({"strict_accounts": None}, "m")
+@with_rules(LENIENT, "m")
 def test_a_domain_that_comes_with_its_first_user_gets_a_key(m):
     subprocess.run([ROOST, "user", "create", "ann@added.example", "-C", m.config], input=PASSWORD + "\n", text=True, check=True, timeout=90)
     assert_signs(m, "added.example", keys(m, "added.example")["active"])
@@ -135,6 +136,7 @@ def test_domains_without_a_key_can_share_an_imported_one(m, tmp_path):
 
 
 @pytest.mark.slow
+@with_rules(LENIENT, "m")
 def test_the_status_warns_while_a_domain_has_no_key(m):
     def warnings():
         return [problem["text"] for problem in m.roost("status", "--json").json()["health"]["problems"] if problem["kind"] == "dkim_key_missing"]

@@ -11,11 +11,12 @@ import pytest
 
 from account_sources import SourceSite, manual_keys, ssha
 from api import Api, basic
+from fixtures import with_rules
 from imap_commands import ok
 from login import Client
 from managesieve import ManageSieve
 from pop3 import Pop3
-from roost import PASSWORD, reload, send_signal, wait_for
+from roost import OPEN_BACKENDS, PASSWORD, reload, send_signal, wait_for
 from slapd import HAS_SLAPD, Slapd, entry, person
 from tools import roost, run_on, tool, write_admin_config
 
@@ -48,7 +49,7 @@ def add(site, uid, **attributes):
 
 
 @pytest.fixture(scope="module")
-def site():
+def site(request):
     """The attribute employeeType has the quota, and description the forwarding targets."""
     slapd = Slapd("dbnosync\nmoduleload ppolicy\noverlay ppolicy\ndatabase frontend\nallow bind_anon_dn",
                   [entry("cn=staff,dc=example", "groupOfNames", member="uid=shown,dc=example")])
@@ -57,7 +58,7 @@ def site():
         server = {"ldap_uri": slapd.url, "ldap_bind_dn": "cn=root,dc=example", "ldap_password": PASSWORD, "ldap_base": "dc=example", "ldap_timeout": 60}
         s = SourceSite({**keys, **server, "ldap_quota_attribute": "employeeType", "ldap_forward_attribute": "description"},
                        backend_keys={**server, "auth_mech": "pts", "ldap_member_method": "filter", "ldap_member_base": "dc=example",
-                                     "ldap_member_filter": "(description=%u)"})
+                                     "ldap_member_filter": "(description=%u)"}, rules=getattr(request, "param", None))
         s.slapd = slapd
         yield s
     finally:
@@ -65,6 +66,7 @@ def site():
     s.m.stop()
 
 
+@with_rules(OPEN_BACKENDS, "site")
 def test_a_strict_backend_accepts_no_application_password_of_an_entry(site):
     add(site, "mobile")
     password = site.m.json("user", "app-password", "add", "mobile", "phone")["password"]

@@ -27,10 +27,10 @@ def ssha(password):
 class SourceSite:
     """The default domain is example.org, and "local" is a user of users_file. Answers are not cached."""
 
-    def __init__(self, keys, backend_keys=None, **listeners):
-        """KEYS are for all frontends, and LISTENERS only for the first."""
+    def __init__(self, keys, backend_keys=None, rules=None, **listeners):
+        """KEYS are for all frontends, and LISTENERS only for the first. RULES: as for Murder."""
         naming = {"virtdomains": "userid", "defaultdomain": "example.org"}
-        self.m = Murder(users=["local"], limits={**naming, **(backend_keys or {})}, loops=1, sieve=True).start()
+        self.m = Murder(users=["local"], limits={**naming, **(backend_keys or {})}, loops=1, sieve=True, rules=rules).start()
         self.m.expect_event("source.server.down")
         self.keys = {**naming, "account_cache_s": 0, "login_delay_ms": 0, "login_trusted_networks": "127.0.0.1", "loops": 1, **keys}
         self.front = self.m.add_frontend({**self.keys, **listeners})

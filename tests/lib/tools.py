@@ -1,8 +1,7 @@
 """Run the commands of `roost` and check their exit status."""
 import re
 
-from roost import PASSWORD, roost
-from roost import write_admin_config  # noqa: F401
+from roost import roost, write_admin_config
 
 
 def run_on(daemon, *words, status=0):
@@ -19,9 +18,7 @@ def headings(text):
 def tool(m, *words):
     """`roost user WORDS` of an administrator: status and all that it says."""
     config = m.dir + "/cli.conf"
-    with open(config, "w", encoding="utf-8") as f:
-        f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {m.mupdate_port}\nmupdate_authname: admin\n"
-                f"mupdate_password: {PASSWORD}\nusers_file: {m.users}\n")
+    write_admin_config(config, m.mupdate_port, users_file=m.users, **m.keys_of("commands"))
     r = roost("user", *words, "-C", config, status=None, timeout=60)
     return r.returncode, r.stdout + r.stderr
 

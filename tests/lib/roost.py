@@ -108,7 +108,7 @@ free_port = ports.free
 
 SPREAD_OVER = os.environ.get("ROOST_PARTITIONS", "").split()  # any test of a protocol, with the users on these partitions
 LAYOUT = types.SimpleNamespace(separated=not IS_RELEASED)  # the default of new clusters, which the mark older_layout changes
-OPEN_BACKENDS = {"strict_logins": None, "restrict_backends": None}  # the rules of a Murder whose users log in at backends themselves
+OPEN_BACKENDS = {"strict_logins": None, "restrict_backends": None}  # the rules of a cluster whose users log in at backends themselves
 CLOSED_PORTS = {}  # of backends at which only programs log in: the names of these
 LOGIN_SECRET = "a-login-secret-that-only-the-tests-use"
 TICKET_KEY = "a-ticket-key-that-only-the-tests-use"

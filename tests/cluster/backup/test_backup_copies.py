@@ -14,7 +14,7 @@ import pytest
 
 from backed_up import LONG_AGO, Site, backup_problems, flip_bit, past_second
 from full_disk import leave
-from roost import wait_for
+from roost import free_port, wait_for
 
 pytestmark = pytest.mark.sanitized
 HOLDERS = "backenda1", "backenda2"
@@ -220,6 +220,19 @@ def test_the_second_copy_restores_the_cluster_and_refills_the_first(site):
     site.run("adopt-storage", "--yes")
     assert "not complete" not in site.run("backup")
     assert history < site.objects("backenda1")
+
+
+def test_a_holder_that_cannot_reach_the_other_is_not_complete(tmp_path):
+    class CutOff(TwoCopies):
+        def with_own_directory(self, member, text):
+            text = super().with_own_directory(member, text)
+            return text.replace(f"backenda1={self.admin_address('backenda1')}", f"backenda1=127.0.0.1:{free_port()}") if member == "backenda2" else text
+    with CutOff(tmp_path) as site:
+        for _ in range(2):
+            past_second()
+            assert "the copy of backenda2 is not complete: it lacks the latest backup" in site.run("backup")
+        assert site.objects("backenda1") - site.objects("backenda2")
+        assert "lacks the latest backup" in wait_for(lambda: backup_problems(site).get("backup_copy_incomplete"), "the warning")
 
 
 def test_a_full_disk_is_reported_and_does_not_stop_the_backups(tmp_path, small_disk):

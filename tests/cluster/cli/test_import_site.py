@@ -177,6 +177,20 @@ def test_an_incomplete_source_changes_nothing(m, old):
     assert_lines(old.run("".join(lines[:5]), "--allow-removals"), *(f"removed alias a{n}@%" for n in range(4, 8)))
 
 
+@pytest.mark.parametrize("cut", [0, 1])
+def test_one_incomplete_source_of_two_changes_nothing(m, old, cut):
+    files = [old.folder / name for name in ("first", "second")]
+    lines = [[old.expand(line) for line in ("% anything\n", *(f"{file.name}{n}@% x@far.example\n" for n in range(8)))] for file in files]
+    options = [word for file in files for word in ("--virtual", file)]
+    for file, own in zip(files, lines):
+        file.write_text("".join(own))
+    old.report(*options)
+    before = stored(m)
+    files[cut].write_text("".join(lines[cut][:5]))
+    assert_lines(old.report(*options, status=1), f"failed {files[cut].name} it lacks 4 of its 8 imported entries, so")
+    assert stored(m) == before
+
+
 def test_a_user_who_was_mistaken_for_an_alias(old):
     text = "% anything\nann@% x@far.example\nteam@% ann@%\n"
     old.run(text)

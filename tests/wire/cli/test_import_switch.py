@@ -242,6 +242,14 @@ def test_a_user_who_arrives_over_quota_is_named(move):
     assert "over quota" not in said and "warning: has no password in Roost" in said
 
 
+def test_a_small_folder_is_not_emptied_once_roost_has_received_mail(move):
+    move.old.folders["Notes"] = notes = Folder({1: "n"})
+    move.copy()
+    move.deliver("only here")
+    notes.bodies = {}
+    assert "Notes: FAILED: the source has lost all 1" in move.copy(status=1) and len(move.flags("Notes")) == 1
+
+
 def test_a_large_folder_is_not_emptied_without_mirror(move):
     move.inbox.bodies = {uid: mail(uid) for uid in range(1, 22)}
     move.copy()

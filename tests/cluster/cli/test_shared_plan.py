@@ -18,7 +18,7 @@ import schedule
 from hosts import add_address, edit, own_network
 from machines import Machine, answering, revision
 from registry import connect
-from roost import Murder, wait_for
+from roost import Murder, status, wait_for
 
 pytestmark = pytest.mark.skipif(not schedule.IS_ACTIVE, reason="the services work in rounds of ten seconds")
 
@@ -250,13 +250,14 @@ def test_settings_reach_the_other_host_and_wait_for_its_upgrade(site):
     boot(site.second)
     first.write_text("defaultacl: none\n")
     with contextlib.ExitStack() as stack:
-        pages = [stack.enter_context(answering(host, body='{"admin_mail_private": false}', port=port))
-                 for host in (FIRST, SECOND) for port in (8080, 8081, 8082)]
+        daemons = {8080: site.m.frontends[0], 8081: site.m.first, 8082: site.m.mupdate}
+        pages = [stack.enter_context(answering(host, body=json.dumps(status(daemon)), port=port))
+                 for host in (FIRST, SECOND) for port, daemon in daemons.items()]
         pages[-2].body = "{}"
         assert f"on {SECOND} runs an earlier release" in change(site.first, "two", status=1)
         boot(site.second)
         assert not second.exists()
-        pages[-2].body = pages[0].body
+        pages[-2].body = pages[1].body
         change(site.first, "two")
     boot(site.second)
     assert second.read_text() == "defaultacl: none\n"

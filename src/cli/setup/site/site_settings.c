@@ -21,7 +21,7 @@ static bool check_hosts_know_settings(struct setup *s, struct fault *why)
 	if (s->follows || s->revision == NULL || are_shared)
 		return true;
 	for (size_t i = 0; i < s->old_hosts; i++) {
-		if (!roles_ask_host(s, s->hosts.at[i], "admin_mail_private", true, &(bool){ true }, why))
+		if (!roles_ask_host(s, s->hosts.at[i], "knows_site_settings", true, &(bool){ true }, why))
 			return fault_context(why, "%s", settings_path(s));
 	}
 	return true;

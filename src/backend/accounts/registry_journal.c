@@ -166,12 +166,21 @@ static bool end_purge(struct journal_round *r, struct bytes key)
 	return r->ends_purges;
 }
 
+/* Release 0.5.0 could journal the end of the encryption without requesting the erasure. */
+static bool lacks_sealing_erasure(const struct journal_round *r, const struct registry_line *line)
+{
+	if (!bytes_equal_str(line->key, SEALING_RECORD) || !ends_with_erasure(line))
+		return false;
+	return store_erasure_request(r->backend->stores->stores[0]) < line->version;
+}
+
 static void compare_line(struct journal_round *r, const struct registry_line *line)
 {
 	struct registry_line stored;
 	const bool is_stored = registry_backup_find(r->view, line->key, &stored), wanted = is_wanted(r, line->key);
+	const bool stays = wanted && !lacks_sealing_erasure(r, line);
 
-	if (is_stored ? stored.version > line->version || (stored.version == line->version && wanted) : !wanted)
+	if (is_stored ? stored.version > line->version || (stored.version == line->version && stays) : !wanted)
 		return;
 	/* The journal may be pruned before this copy drops the tombstone, which no watcher learns. */
 	if (!is_stored && line->value.n == 0 && registry_horizon_covers(registry_horizon_in(r->t).version, line))

@@ -8,8 +8,9 @@ from authenticator import App, Person
 from jmap import Client, basic
 from local import Lmtp
 from queue_copies import CopyingHost
-from registry import wait_for_wall
-from roost import ROOST, Murder, roost, wait_for
+from registry import wait_for_wall, wait_until_journaled
+from restoring import wait_for_first_erasure
+from roost import ROOST, Murder, roost, status, wait_for, wait_for_level
 from tools import dump_without_lsn
 
 pytestmark = pytest.mark.real_time
@@ -96,3 +97,29 @@ def test_it_serves_after_each_step(order):
             host.settle()
         pair = [m.members[name] for name in m.servers["backenda"]]
         wait_for(lambda: len(set(map(dump_without_lsn, pair))) == 1, "both members have the same data")
+
+
+def test_an_upgrade_erases_the_credentials_that_the_release_has_left():
+    """Its second member has joined after the encryption, when 0.5.0 no longer requested the erasure."""
+    old = released.executable(released.LAST)
+    m = Murder(backends={"backenda": ["backenda1", "backenda2"]}, setup=old)
+    first, second = m.members.values()
+    first.executable = second.executable = old
+    try:
+        for daemon in m.mupdate, first:
+            daemon.start()
+        m.wait_until_ready()
+        m.add_frontend(executable=old)
+        wait_until_journaled(m, first)
+        second.start()
+        wait_for_level(m)
+        assert status(first)["sealing_journaled"] > status(first).get("purge_erased", 0)
+        for member in second, first:
+            m.wait_master()
+            assert member.stop() == 0
+            member.executable = ROOST
+            member.start()
+            wait_for(member.has_started, f"{member.name} has started")
+        wait_for_first_erasure(m)
+    finally:
+        m.stop()

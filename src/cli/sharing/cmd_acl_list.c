@@ -223,17 +223,17 @@ static bool choose_listed_user(struct rights_listing *l, struct fault *why)
 	return true;
 }
 
-/* Returns whether all servers have reported their mailboxes. Otherwise it warns. */
-static bool check_list_is_complete(const struct config *config)
+/* Set *IS_COMPLETE_R if all servers have reported their mailboxes, and otherwise warn. */
+static bool check_list_is_complete(const struct config *config, bool *is_complete_r, struct fault *why)
 {
 	struct cluster c;
-	bool is_complete = cluster_read(config, &c, &(struct fault){ 0 });
+	const bool ok = cluster_read(config, &c, why);
 
-	if (is_complete)
+	if (ok)
 		cluster_warn_of_awaited(&c, "folders");
-	is_complete = is_complete && bytes_of(c.awaited).n == 0;
+	*is_complete_r = ok && bytes_of(c.awaited).n == 0;
 	cluster_fini(&c);
-	return is_complete;
+	return ok;
 }
 
 static const char *describe_empty_list(const struct rights_listing *l)
@@ -249,6 +249,7 @@ static bool run_acl_list(const struct args *a, struct fault *why)
 		                    .config = a->config,
 		                    .lists_shared = args_has(a, "--shared"),
 		                    .limit = args_number(a, "--limit", 0) };
+	bool is_complete;
 
 	if (!read_rights_cursor(&l, bytes_of(args_text(a, "--from")), why))
 		return false;
@@ -256,10 +257,12 @@ static bool run_acl_list(const struct args *a, struct fault *why)
 		return false;
 	if (args_has(a, "--user") && !choose_listed_user(&l, why))
 		return false;
+	if (!check_list_is_complete(a->config, &is_complete, why))
+		return false;
 	printer_list(a->out, "entries", listed_columns);
 	if (!list_all_entries(&l, why))
 		return false;
-	if (check_list_is_complete(a->config) && l.rows == 0 && l.first_folder.n == 0)
+	if (is_complete && l.rows == 0 && l.first_folder.n == 0)
 		printer_text(a->out, "%s\n", describe_empty_list(&l));
 	page_print_next(a, l.next);
 	return true;

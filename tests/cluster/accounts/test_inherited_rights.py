@@ -236,7 +236,7 @@ def test_the_list_of_shared_folders(site):
     first = site.json("acl", "list", "--shared", "--limit", 1)
     entries = first["entries"] + site.json("acl", "list", "--shared", "--from", first["next"])["entries"]
     assert [(e["folder"], e["identifier"], e["reads"], e["same_as_inbox"]) for e in entries] == [(f, "anyone", True, None) for f in ("Open", "Open/Below")]
-    assert "Open" not in site.roost("acl", "list")
+    assert all(e["folder"].startswith("user/") for e in site.json("acl", "list")["entries"])
 
 
 def test_the_api_lists_only_the_callers_domain():

@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from roost import PASSWORD, Murder, free_port
+from roost import OPEN_BACKENDS, PASSWORD, Murder, free_port
 
 
 @pytest.fixture(scope="module")
@@ -13,7 +13,7 @@ def site(tmp_path_factory):
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=roost",
                     "-keyout", pem / "key", "-out", pem / "cert"], check=True, capture_output=True)
     tls = {"tls_cert_file": pem / "cert", "tls_key_file": pem / "key"}
-    m = Murder(backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, partitions=["two"], sieve=True, limits=tls)
+    m = Murder(backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, partitions=["two"], sieve=True, limits=tls, rules=OPEN_BACKENDS)
     m.mupdate.values.update(tls)
     m.first.csync = free_port()
     m.first.values["csync_listen"] = f"127.0.0.1:{m.first.csync}"

@@ -37,8 +37,9 @@ def test_any_state(murder):
     host, port = info["imap"].rsplit(":", 1)
     c = imaplib.IMAP4(host, int(port))
     caps = ok(c.capability())[0].decode().split()
-    for wanted in ("IMAP4rev1", "LITERAL+", "ID", "SASL-IR", "AUTH=PLAIN", "AUTH=SCRAM-SHA-256"):
+    for wanted in ("IMAP4rev1", "LITERAL+", "ID", "SASL-IR", "AUTH=PLAIN"):
         assert wanted in caps, caps
+    assert "AUTH=SCRAM-SHA-256" not in caps, "strict_logins offers it only on request"
     ok(c.noop())
     with pytest.raises(imaplib.IMAP4.error):
         c.login("ann", "wrong")

@@ -72,6 +72,8 @@ def mailu_options(db):
 def test_postfixadmin_and_mailu(site):
     m, db = site.m, site.db
     create_tables(db, POSTFIXADMIN)
+    for domain in "b.example", "m.example":
+        m.roost("domain", "create", domain)
     for name in ("ann@b.example", "bob@b.example", "cy@m.example"):
         m.create_account(name)
     assert run(site, status=1) == {"added domain c.example", "added alias @c.example", "added alias info@b.example", "added alias team@b.example",

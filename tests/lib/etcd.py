@@ -151,6 +151,7 @@ def start_with_two_mupdate_servers(etcd, prefix, is_relayed=False):
     values = dict(m.mupdate.values, configdirectory=m.dir + "/mupdate2")
     m.second_port = free_port()
     values["mupdate_listen"] = f"127.0.0.1:{m.second_port}"
+    values["admin_listen"] = f"127.0.0.1:{free_port()}"
     os.mkdir(m.dir + "/mupdate2")
     m.second = Daemon(m.dir, "mupdate", "mupdate2", values)
     if is_relayed:

@@ -18,18 +18,19 @@ from pathlib import Path
 import scratch
 from lmtp_commands import stuffed
 from roost import LAYOUT, ROOST, SMALL_SEGMENTS, Administered, Raw, agreed_master, http, ports, send_signal, wait_for
+from site_rules import read_keys
 
 ADMIN = "adminsecret"
 
 
 def password_of(user):
-    return "pw-" + user
+    return "password-of-" + user
 
 
 def with_keys(text, values):
-    """TEXT is a configuration, in which VALUES replace the same keys."""
+    """TEXT is a configuration, in which VALUES replace the same keys. None removes a key."""
     kept = [line for line in text.splitlines(keepends=True) if line.partition(":")[0] not in values]
-    return "".join([*kept, *(f"{key}: {value}\n" for key, value in values.items())])
+    return "".join([*kept, *(f"{key}: {value}\n" for key, value in values.items() if value is not None)])
 
 
 def has_ended(pid):
@@ -43,12 +44,12 @@ def has_ended(pid):
 
 class LocalMurder(Administered):
     def __init__(self, users=("fred", "mary"), pairs=2, frontends=1, restart=True, directory=None, cores=2, settings=SMALL_SEGMENTS, frontend_settings=None,
-                 separated=None, site=None, edit=lambda name, text: text):
+                 separated=None, site=None, rules=None, edit=lambda name, text: text):
         """CORES: what the murder takes for those of the machine, which decide about its writers. SETTINGS: further keys of the members.
-        FRONTEND_SETTINGS: further keys of the frontends, which apply only together with SETTINGS. SEPARATED, SITE: as for Murder.
+        FRONTEND_SETTINGS: further keys of the frontends, which apply only together with SETTINGS. SEPARATED, SITE, RULES: as for Murder.
         EDIT takes a member's name and configuration, and returns the text to use. It also applies only together with SETTINGS."""
         self.separated = LAYOUT.separated if separated is None else separated
-        self.is_site = self.separated if site is None else site
+        self.is_site, self.rules = self.separated if site is None else site, rules or {}
         self.cores, self.settings, self.frontend_settings, self.edit = cores, settings, frontend_settings or {}, edit
         self.dir = directory or scratch.directory("roost-murder.")
         self.users, self.pairs, self.frontends, self.restart = list(users), pairs, frontends, restart
@@ -98,6 +99,9 @@ class LocalMurder(Administered):
         with socket.create_server(("127.0.0.1", self.port_base)):
             done = subprocess.run(argv, env=env, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
         assert done.returncode == 1 and str(self.port_base) in done.stderr, done
+        for path in Path(self.dir).glob("*.conf"):
+            own = read_keys(path)
+            path.write_text(with_keys(path.read_text(), {key: value for key, value in self.rules.items() if key in own}))
         for path in Path(self.dir).glob("backend*.conf"):
             path.write_text(self.edit(path.stem, with_keys(path.read_text(), self.settings)))
         for path in Path(self.dir).glob("frontend[0-9].conf"):
@@ -345,7 +349,7 @@ def delivery_code(daemon, user, message=b"Subject: x\r\n\r\nx\r\n", sender="send
 
 def connect(m, user="fred"):
     host, port = m.info["frontends"][0]["imap"].rsplit(":", 1)
-    return Raw(int(port), timeout=60).login(user, ADMIN if user == "admin" else "pw-" + user)
+    return Raw(int(port), timeout=60).login(user, ADMIN if user == "admin" else password_of(user))
 
 
 def take_over(m):

@@ -13,7 +13,7 @@ import struct
 import time
 
 from jmap import USING
-from roost import RESTRICTED, RESTRICTED_PASSWORD, Murder, Raw, plain_response, server_salt, status, wait_for, wait_for_level
+from roost import RESTRICTED, RESTRICTED_PASSWORD, ROOST, Murder, Raw, plain_response, server_salt, status, wait_for, wait_for_level
 
 # See login_wire.h and login.h.
 Message = collections.namedtuple("Message", "kind id code flags count connection given given_name service peer name user account ticket detail data "
@@ -87,8 +87,8 @@ def memory_of(pid):
 class Site(Murder):
     """The pair backenda, the server backendb, and the frontend .front with VALUES."""
 
-    def __init__(self, rules=None, **values):
-        super().__init__(["fred"], {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, sieve=True, rules=rules)
+    def __init__(self, rules=None, setup=ROOST, **values):
+        super().__init__(["fred"], {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, sieve=True, rules=rules, setup=setup)
         self.values, self.numbers = values, itertools.count()
         self.add_directory_status()
 

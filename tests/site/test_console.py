@@ -7,6 +7,7 @@ import pytest
 from selenium.webdriver.common.keys import Keys
 
 from browser import Page, chromium
+from fixtures import with_rules
 from local import ADMIN, LocalMurder, password_of
 from roost import SMALL_SEGMENTS, wait_for
 
@@ -14,8 +15,8 @@ NAMING = {"virtdomains": "userid", "defaultdomain": "example.org"}
 MARKUP = "<img src=x onerror=alert(1)><b>"
 
 
-def start_cluster():
-    return LocalMurder(users=(), frontends=2, restart=False, settings={**SMALL_SEGMENTS, **NAMING}, frontend_settings=NAMING).start()
+def start_cluster(rules=None):
+    return LocalMurder(users=(), frontends=2, restart=False, settings={**SMALL_SEGMENTS, **NAMING}, frontend_settings=NAMING, rules=rules).start()
 
 
 @contextlib.contextmanager
@@ -423,10 +424,11 @@ def test_an_administrator_is_appointed_and_dismissed(m, page):
     page.click("Dismiss olive")
     page.click("Dismiss")
     page.control("Password")
-    assert run(m, "admin", "list").split() == ["NAME", "SOURCE", "admin", "configuration"]
+    assert run(m, "admin", "list").split() == ["NAME", "SOURCE", "admin", "configuration", "site_commands", "configuration"]
 
 
 @pytest.mark.installed
+@with_rules({"strict_accounts": None})  # it refuses such a name
 def test_markup_and_long_names_stay_text(m, page):
     name = "o'hara&co#1?" + "w" * 50
     add_user(m, name, "--display-name", MARKUP + "W" * 200)
@@ -516,6 +518,7 @@ def test_a_change_is_reported_after_its_dialog_was_closed(page):
 
 
 def test_who_may_use_the_console(m, page):
+    run(m, "domain", "create", "school.test")
     for name in "boss@school.test", "eve@school.test", "outsider":
         add_user(m, name)
     run(m, "domain", "set", "school.test", "--add-admin", "boss")

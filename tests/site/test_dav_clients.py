@@ -64,6 +64,7 @@ def site():
         with open(cluster.users, "a") as f:
             f.writelines(scram_line(name, PASSWORD) for name in USERS)
         stack.callback(cluster.start().stop)
+        cluster.roost("domain", "create", "example.net")
         for name, server in USERS.items():
             cluster.admin(f"CREATE user/{name} {server}")
         users = [stack.enter_context(contextlib.closing(Client(cluster.front, name))) for name in USERS]

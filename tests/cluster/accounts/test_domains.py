@@ -5,7 +5,7 @@ import re
 import pytest
 
 from api_cluster import DOMAINS
-from local import LocalMurder, connect, take_over
+from local import LocalMurder, connect, password_of, take_over
 from operation import literal
 from partitions import fill, mail, said
 from roost import SMALL_SEGMENTS, Raw, wait_for
@@ -23,7 +23,7 @@ def add_domains(m, *domains):
 
 
 def add(m, user, server="backenda"):
-    m.create_account(user, server, password=f"pw-{user}")
+    m.create_account(user, server, password=password_of(user))
     return connect(m, user)
 
 
@@ -71,7 +71,7 @@ def act_as(m, admin, user, daemon=None):
     """Returns the connection to DAEMON or a frontend, and whether the login has succeeded."""
     c = Raw(int((daemon or m.info["frontends"][0])["imap"].rsplit(":", 1)[1]), timeout=60)
     c.line()
-    end = c.cmd(b"AUTHENTICATE PLAIN " + base64.b64encode(f"{user}\0{admin}\0pw-{admin.lower()}".encode()))[1]
+    end = c.cmd(b"AUTHENTICATE PLAIN " + base64.b64encode(f"{user}\0{admin}\0{password_of(admin.lower())}".encode()))[1]
     return c, end.startswith("OK")
 
 

@@ -198,7 +198,7 @@ def test_pages_of_deleted_users_read_only_their_own_rows(m):
             return reads() - before
         return min(once() for _ in range(5))
 
-    come_and_go(0, folders=400)
+    come_and_go(0, folders=400)  # enough to outweigh the reads that every request causes
     for numbers in (1, 2, 3), (4, 5), (6,), (2, 7):
         come_and_go(*numbers)
     complete = m.api.items("/deleted-users", q="gone")

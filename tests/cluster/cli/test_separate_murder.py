@@ -63,7 +63,7 @@ def test_the_printed_suggestions_work(d, option):
         pages = re.findall(r"(Console|page|DAV): +(http\S+)", printed)
         assert len(pages) >= 3
         for kind, url in pages:
-            options = ["-u", "fred:pw-fred", "-X", "PROPFIND", "-H", "Depth: 0"] if kind == "DAV" else []
+            options = ["-u", "fred:" + password_of("fred"), "-X", "PROPFIND", "-H", "Depth: 0"] if kind == "DAV" else []
             subprocess.run(["curl", "-fsS", *options, url], stdout=subprocess.DEVNULL, check=True, timeout=60)
 
 
@@ -72,8 +72,8 @@ def test_commands_and_the_api_work(d, option):
     with serving(d, option):
         api = Api(d.info["api"], basic("admin", ADMIN))
         api.post("/users", {"name": "annabel", "password": password_of("annabel")})
-        d.create_account("roberta", "--murder", d.dir, password=password_of("roberta"))
-        with d.imap("annabel", mailbox="INBOX"), d.imap("roberta", mailbox="INBOX"):
+        d.create_account("robert", "--murder", d.dir, password=password_of("robert"))
+        with d.imap("annabel", mailbox="INBOX"), d.imap("robert", mailbox="INBOX"):
             assert "annabel" in d.roost("session", "list", "--murder", d.dir).stdout
         wait_for(lambda: "All is well" in d.roost("status", "--murder", d.dir).stdout, "the status has no problem")
 
@@ -112,7 +112,7 @@ def test_no_restart_applies_to_the_login_process(d):
 def test_a_separated_directory_keeps_its_layout_and_secrets(d):
     with serving(d, "--separate"):
         before = files(d)
-    with serving(d, "--frontends", "2", "--user", "late:pw-late"):
+    with serving(d, "--frontends", "2", "--user", "late:" + password_of("late")):
         assert d.daemon("frontend2")["login"]["name"] == "frontend2-login"
         for frontend in 0, 1:
             d.imap("late", frontend=frontend, mailbox="INBOX").logout()
@@ -153,12 +153,12 @@ def test_a_site_serves_with_strict_logins_and_restricted_backends(d):
 def test_a_site_keeps_its_rules_and_replaces_a_missing_file(d, lost):
     """The option is given only once. A name with the site's domain is that of the user without it."""
     d.pairs = 2
-    with serving(d, "--site", "--user", "ann@example.org:pw-ann"):
+    with serving(d, "--site", "--user", "ann@example.org:" + password_of("ann")):
         before = files(d)
     Path(d.dir, lost).unlink()
     if lost == "backenda.users":
         Path(d.dir, lost).touch()  # as an interrupted start leaves it
-    with serving(d, "--user", "ann@example.org:pw-ann"):
+    with serving(d, "--user", "ann@example.org:" + password_of("ann")):
         assert {name: set(keys) for name, keys in files(d).items()} == {name: set(keys) for name, keys in before.items()}
         for user in "fred", "ann":
             d.imap(user, mailbox="INBOX").logout()

@@ -6,7 +6,7 @@ import itertools
 import pytest
 
 from jmap import JmapCluster
-from local import LocalMurder, take_over
+from local import LocalMurder, password_of, take_over
 from roost import Murder, wait_for
 from tools import roost
 
@@ -20,7 +20,7 @@ def text(size):
 
 def user_with_quota(site, *limits):
     name = f"customer{next(NUMBERS)}"
-    site.create_account(name, password=f"pw-{name}")
+    site.create_account(name, password=password_of(name))
     site.roost("quota", "set", name, *limits)
     return name
 

@@ -149,7 +149,8 @@ def test_any_names_may_limit_a_page():
 
 @pytest.mark.real_time
 def test_a_report_repairs_the_account_that_another_mupdate_server_has_left(directories_on_etcd, single_etcd):  # noqa: F811
-    m = Murder()
+    m = Murder(site=False)
+    m.why_no_site = "the mupdate servers are those of the etcd tests"
     m.first.values["mupdate_port"] = m.mupdate_port = directories_on_etcd.ports[0]
     one, other = directories_on_etcd.daemons
     other.stop()

@@ -47,8 +47,8 @@ def test_a_released_master_is_relieved_and_other_released_daemons_leave_the_role
     def has_failed_for_long(_):
         return any(row["state"] == "failing" and row["since_s"] >= 15 for row in status(m.frontends[0])["outcomes"])
 
-    m = Murder(backends={"backenda": ["backenda1", "backenda2"]})
-    m.members.get(old, m.mupdate).executable = released.executable(RELEASE)
+    m = Murder(backends={"backenda": ["backenda1", "backenda2"]}, setup=released.executable(RELEASE))
+    m.members.get(old, m.mupdate).executable = m.setup_program
     try:
         if old == "mupdate":
             m.first = m.start().wait_master()  # with that server, an empty member waits for its partner, and either can be the master

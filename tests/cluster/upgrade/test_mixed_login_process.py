@@ -14,7 +14,7 @@ pytestmark = pytest.mark.real_time
 @pytest.mark.parametrize("role", ["frontend", "login", "backends"])
 def test_logins_and_the_api_work_beside_a_released_process(role):
     executable = released.executable(RELEASE)
-    site = Site()
+    site = Site(setup=executable)
     for member in site.members.values() if role == "backends" else []:
         member.executable = executable
     with site:

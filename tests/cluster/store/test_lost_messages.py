@@ -52,7 +52,7 @@ def test_a_new_replica_gets_everything_else(world):
     spoil_head(master, b"end of 7.", 0)
     replica.start()
     world.roles()
-    assert dump(replica) == dump(master)
+    wait_for(lambda: dump(replica) == dump(master), "both have applied the same entries")
     assert damaged_uids(master) == damaged_uids(replica) == {3, 5, 7}
     assert damage.find(replica, b"End of 3.")
     wait_for(lambda: status(replica)["not_mended"] >= 3, "the replica's status shows the damage")

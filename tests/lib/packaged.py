@@ -55,6 +55,8 @@ def repacked(folder, version, program=None):
     run("sed", "-i", f"s/^Version:.*/Version: {version}/", tree / "DEBIAN/control")
     if program:
         shutil.copy(program, tree / "usr/bin/roost")
+        for library in re.findall(r"=> (\S*/libmicrohttpd\S*)", run("ldd", program)):  # today's package does not depend on it
+            shutil.copy(library, tree / "usr/lib")
         run("sed", "-i", "/^WatchdogSec/d", *tree.glob("lib/systemd/system/*.service"))
     run("dpkg-deb", "-Znone", "--build", tree, result)
     return result

@@ -200,6 +200,7 @@ class PromiseCluster:
                     daemon.wait_until_ready()
             until_empty(self.unpaired_servers, "all members are in sync")
             until_empty(lambda: [front.name for front in self.frontends if not is_sealing(front.page())], "the backends are restricted")
+            until_empty(self.members_that_erase, "the first erasure has ended")
         except BaseException:
             self.kill()
             raise
@@ -270,6 +271,11 @@ class PromiseCluster:
 
     def unpaired_servers(self):
         return [server for server, members in self.servers.items() if not agreed_master([member.page() for member in members], len(members))]
+
+    def members_that_erase(self):
+        """A new site ends the encryption of its credentials with an erasure, which closes each journal file."""
+        version = max((front.page()["login_process"]["sealing"]["converted"] for front in self.frontends), default=0)
+        return [member.name for member in self.members if member.page().get("purge_erased", 0) < version]
 
     def open_jobs(self):
         done = self.run("user", "jobs", "--json")

@@ -28,7 +28,7 @@ class SourceSite:
     """The default domain is example.org, and "local" is a user of users_file. Answers are not cached."""
 
     def __init__(self, keys, backend_keys=None, rules=None, **listeners):
-        """KEYS are for all frontends, and LISTENERS only for the first. RULES: as for Murder."""
+        """KEYS are for all frontends, and LISTENERS only for the first. RULES changes the keys of the site."""
         naming = {"virtdomains": "userid", "defaultdomain": "example.org"}
         self.m = Murder(users=["local"], limits={**naming, **(backend_keys or {})}, loops=1, sieve=True, rules=rules).start()
         self.m.expect_event("source.server.down")

@@ -45,6 +45,30 @@ static bool needs_transfer(const struct backend *b, struct bytes long_name, stru
 	return needs;
 }
 
+/* The user's long name, and the INBOX that it would have. False: the user has no such name. */
+static bool find_long_name(const struct session *s, struct buffer *long_name, struct buffer *root)
+{
+	struct names names = s->user.names;
+
+	if (!user_name_long(s->backend->cfg, names.user, long_name))
+		return false;
+	names.default_domain = NULL;
+	names_inbox(&names, buffer_bytes(long_name), root);
+	return true;
+}
+
+void long_name_prefetch(struct prefetch *p, const struct session *s)
+{
+	struct buffer long_name = { 0 }, root = { 0 };
+
+	if (!find_long_name(s, &long_name, &root))
+		return;
+	prefetch_subscriptions(p, buffer_bytes(&long_name));
+	prefetch_tree(p, buffer_bytes(&root), 1);
+	buffer_fini(&long_name);
+	buffer_fini(&root);
+}
+
 bool long_name_transfer(struct session *s)
 {
 	struct backend *b = s->backend;
@@ -52,10 +76,9 @@ bool long_name_transfer(struct session *s)
 	struct names names = s->user.names;
 	bool starts;
 
-	if (!user_name_long(b->cfg, names.user, &long_name))
+	if (!find_long_name(s, &long_name, &from))
 		return false;
 	names.default_domain = NULL;
-	names_inbox(&names, buffer_bytes(&long_name), &from);
 	names_inbox(&names, names.user, &to);
 	starts = needs_transfer(b, buffer_bytes(&long_name), buffer_bytes(&from));
 	if (starts) {

@@ -9,6 +9,7 @@
 #include "context.h"
 #include "fetch_answer.h"
 #include "list_ranges.h"
+#include "long_name.h"
 #include "selected.h"
 #include "status.h"
 #include "uid_list.h"
@@ -135,6 +136,8 @@ static void prefetch_named(struct prefetch *p, struct session *s, const struct i
 
 static void prefetch_for_verb(struct prefetch *p, struct session *s, const struct imap_command *c)
 {
+	if (c->verb == IMAP_LOGIN || c->verb == IMAP_AUTHENTICATE)
+		long_name_prefetch(p, s);
 	switch (c->verb) {
 	case IMAP_LOGIN:
 	case IMAP_AUTHENTICATE:

@@ -19,12 +19,16 @@ MESSAGE = "Subject: x\r\n\r\nbody\r\n"
 
 
 def start_quiet(**options):
-    """A new site and a new account cause journal entries in the background. A disk fault that is meant for a command must not hit those."""
+    """A new site and a new account cause journal entries and an erasure in the background. A disk fault that is meant for a command must not hit those."""
     def is_quiet():
         master = c.wait_in_sync()
-        return all(damage.find(master, key) for key in (b"site/scripts", b"site/metadata", b"name/fred")) and master.status()["registry_journaled"]
+        # The erasure removes the first entries from the journal.
+        index = pathlib.Path(master.values["partition-default"], "index", "data.mdb").read_bytes()
+        return all(key in index for key in (b"site/scripts", b"site/metadata", b"name/fred")) and master.status()["registry_journaled"]
     c = Cluster(["fred"], **options).start()
-    wait_for(is_quiet, "the account is in the journal")
+    version = c.frontends[0].status()["login_process"]["sealing"]["converted"]
+    wait_for(lambda: all(m.status()["purge_erased"] >= version for m in c.members), "the first erasure has ended")
+    wait_for(is_quiet, "the account is stored")
     return c
 
 
@@ -44,6 +48,12 @@ def append(c, box="INBOX"):
         return c.cmd(f"APPEND {box} {{{len(MESSAGE)}+}}\r\n{MESSAGE}")[1]
     except (EOFError, ConnectionResetError):
         return ""
+
+
+def use_last_segment(member):
+    """The first erasure can leave an empty segment, which a new one would replace. The next entry then causes a checkpoint, which syncs the directory."""
+    assert append(member.imap("fred")).startswith("OK")
+    wait_for(lambda: member.text().count("driver.checkpoint.made") >= 2, "the second checkpoint is written")
 
 
 def start_append(member):
@@ -159,6 +169,7 @@ def test_nothing_is_written_before_a_new_segment_whose_name_could_not_be_synced(
     """The name may survive a crash, and the next start would then not find later entries in the segment before it."""
     alone.expected |= {"driver.journal.failed", "driver.turn.refused", "imap.command.failed"}
     m = alone.members[0]
+    use_last_segment(m)
     before = seen(alone)
     segments = f"{m.values['partition-default']}/journal/*.seg"
     count = len(glob.glob(segments))
@@ -206,6 +217,7 @@ def test_a_new_segment_on_a_slow_disk_costs_no_master():
     c = start_quiet(lease_ms=lease_ms, journal_segment_size="1M")
     try:
         master = c.wait_in_sync()
+        use_last_segment(master)
         segments = f"{master.values['partition-default']}/journal/*.seg"
         before = len(glob.glob(segments))
         master.disk.rule("sync", delay_us=lease_ms * 1100, match="journal/new")

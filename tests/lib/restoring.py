@@ -19,7 +19,8 @@ class World:
                 wait_for(lambda name=name: self.m.is_master(name), f"{name} serves")
         wait_for_level(self.m)
         self.front = self.m.add_frontend()
-        wait_for_first_erasure(self.m)
+        if self.m.is_restricted:
+            wait_for_first_erasure(self.m)
         self.admin = self.at("admin")
         must(self.admin, "CREATE user/fred backenda")
         must(self.admin, "CREATE user/bob backendb")

@@ -184,7 +184,8 @@ def test_a_command_that_crashes_its_master_is_not_sent_again(pair, mailbox, thre
 
 def test_a_delivery_that_crashes_its_master_is_deferred(pair):
     master = pair.master()
-    script = 'require "body";\r\n' + "".join(f'if body :contains "q{n}" {{ stop; }}\r\n' for n in range(500))
+    # The script must run until the crash. With :contains, an index of the body would end it within a moment.
+    script = 'require "body";\r\n' + "".join(f'if body :matches "*?????????q{n}*" {{ stop; }}\r\n' for n in range(500))
     c = Raw(master.imap).login("admin")
     ok(c.cmd(f"XADDSCRIPT user/fred slow {{{len(script)}+}}\r\n{script} ACTIVE"))
     c.close()

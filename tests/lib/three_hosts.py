@@ -97,11 +97,11 @@ class ThreeHosts:
                 process.send_signal(signal.SIGHUP)
                 wait_for(lambda: len(host.lines(name, ".role.reloaded")) > before, "a reload")
 
-    def page(self, host, name):
-        """The status page of the daemon whose configuration begins with NAME."""
+    def page(self, host, name, path="/status.json"):
+        """A status page of the daemon whose configuration begins with NAME."""
         port = re.search(r"admin_listen: .*:(\d+)", next(host.etc.glob(f"{name}*.conf")).read_text())[1]
         with host.inside():
-            return json.loads(http(f"{host.name}:{port}", "/status.json")[1] or "{}")
+            return json.loads(http(f"{host.name}:{port}", path)[1] or "{}")
 
     def master(self):
         """The master's host, once both members are in sync."""

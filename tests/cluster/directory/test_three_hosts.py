@@ -28,8 +28,8 @@ def site(tmp_path_factory):
 def use_mupdate_of(site, host, wanted):
     """Restart mupdate servers until the daemons of HOST are connected to the one of WANTED."""
     def is_there():
-        peers = {host.lines(name, "peer.mupdate.")[-1].partition("connected")[2].partition("peer=")[2].split(":")[0]
-                 for name in host.processes if name not in ("etcd", "mupdate")}
+        rosters = [site.page(host, name, "/roster.json") for name in host.processes if name not in ("etcd", "mupdate")]
+        peers = {"" if roster["disconnected"] else roster["mupdate_server"] for roster in rosters}
         for other in site.hosts:
             if other is not wanted and other.name in peers and "" not in peers:
                 wait_for(lambda: all(site.page(h, "mupdate")["store_in_reach"] for h in site.hosts), "all mupdate servers")

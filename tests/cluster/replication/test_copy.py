@@ -73,7 +73,9 @@ def test_a_copy_that_is_broken_off_goes_on(what):
     seed = SEED + 1
     print("ROOST_SEED", SEED)
     rng = random.Random(seed)
-    with Server(2, {**LIMITS, "copy_rate": "12M"}) as s:
+    # A new site's first erasure is requested when the second member connects. A giver that restarts then replaces the checkpoint.
+    rules = {"restrict_backends": None} if what == "giver" else {}
+    with Server(2, {**LIMITS, "copy_rate": "12M"}, rules=rules) as s:
         one, two = s.members.values()
         relay = Relay()
         s.relay(two, one, relay)
@@ -86,7 +88,8 @@ def test_a_copy_that_is_broken_off_goes_on(what):
             if i == 0:
                 out = s.roost("status", s.first).stdout
                 assert re.search(r"\n +copy, taking: \d+% of 2\d\.\dM, \d+\.\d./s, .* left|unknown", out), out
-                assert max(map(len, out.splitlines())) <= 100, out
+                # The text of a problem is never wrapped, and that of the erasure lists the daemons.
+                assert all(len(line) <= 100 for line in out.splitlines() if "their earlier form is not erased yet" not in line), out
             if what == "connection":
                 relay.cut()
             else:

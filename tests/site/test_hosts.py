@@ -150,7 +150,7 @@ def test_a_partner_that_boots_after_that_yields_before_it_serves(site):
         lost.boot()
         survivor.until("roost status --check", 180)
         log = lost.sh("journalctl -b -u roost-host -u roost-frontend -o cat")
-        assert log.index("took revision") < log.index("frontend.role.started")
+        assert log.index("took revision") < log.index("frontend.role.started"), log
 
 
 def test_an_arbiter_makes_the_failover_automatic(site):

@@ -35,9 +35,9 @@ class World:
         return r.stdout if rc == 0 else r.stderr
 
 
-def wait_for_first_erasure(m):
+def wait_for_first_erasure(m, frontend=None):
     """The encryption of a new site's credentials ends with an erasure, which packs the mail that has arrived by then."""
-    version = status(m.frontends[0])["login_process"]["sealing"]["converted"]
+    version = wait_for(lambda: status(frontend or m.frontends[0])["login_process"]["sealing"]["converted"], "the credentials are encrypted")
     for member in m.members.values():
         wait_for(lambda: status(member)["purge_erased"] >= version, f"{member.name} has erased the earlier records")
 

@@ -11,6 +11,7 @@ import pytest
 from load import USERS, Load, check, marks_of
 from local import Lmtp
 from relay import Gate, Relay
+from restoring import wait_for_first_erasure
 from roost import PASSWORD, ROOST, ROOT, SEED, Daemon, free_port, http, kill_together, status, wait_for
 from server import Server
 
@@ -107,6 +108,7 @@ class Sites(Server):
         for d in (self.two, self.far, self.front2):
             d.start()
         self.wait_until_normal()
+        wait_for_first_erasure(self, self.front2)  # a member that has compacted entries that its master lacks needs an operator
         self.front = self.front2
 
     def wait_until_normal(self):

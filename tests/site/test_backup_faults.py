@@ -1,6 +1,6 @@
 """Backups and restores while a bucket is lost or hangs."""
 from backed_up import LONG_AGO, Site
-from roost import wait_for
+from roost import wait_for, without_own_labels
 from s3 import S3Server
 
 
@@ -89,6 +89,6 @@ def test_a_backup_that_hangs_becomes_overdue(tmp_path):
         with site.setting("backup_interval_s", 1):
             held.wait()
             wait_for(is_overdue, "the warning", 60)
-            assert "roost_backup_failing 1" in str(site.http(site.daemon("backenda1")["admin"], "/metrics"))
+            assert "roost_backup_failing 1" in without_own_labels(site.http(site.daemon("backenda1")["admin"], "/metrics")[1])
             held.release()
             wait_for(lambda: not is_overdue(), "the warning ends", 60)

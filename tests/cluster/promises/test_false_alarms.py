@@ -9,6 +9,7 @@ import pytest
 
 from promise_cluster import is_disturbed
 from promise_story import story
+from roost import without_own_labels
 
 MISSING_COPY = {"member_down", "member_behind", "member_not_following"}
 PAGE_REUSE_S = 1
@@ -26,7 +27,8 @@ def only_alarms(s, allowed):
         alarms.update({(daemon.name, p["kind"]): p["text"] for p in problems if p["severity"] != "notice"})
 
     def scrape(daemon):
-        for line, kind in re.findall(r'(?m)^(roost_problem\{kind="(\w+)",severity="(?!notice).*)', daemon.get("/metrics")[1]):
+        metrics = without_own_labels(daemon.get("/metrics")[1])
+        for line, kind in re.findall(r'(?m)^(roost_problem\{kind="(\w+)",severity="(?!notice).*)', metrics):
             alarms[f"metrics of {daemon.name}", kind] = line
     time.sleep(PAGE_REUSE_S)
     alarms, span_s = {}, s.rng.choice([0.03, 0.1, 0.3])

@@ -12,6 +12,7 @@ import schedule
 from promise_clients import Temporary
 from promise_cluster import PromiseCluster
 from promise_story import Story
+from roost import without_own_labels
 
 pytestmark = pytest.mark.skipif(not schedule.IS_ACTIVE, reason="only the scheduler can slow a host down")
 FIRST_GAP_S = 300  # between hand-overs; it doubles each time
@@ -137,4 +138,4 @@ def test_nothing_moves_when_all_disks_are_slow():
         for _ in range(15):
             s.deliver()
         s.expect(s.master.page().get("epoch") == epoch and s.count("driver.member.slow") == 0, "nobody is blamed")
-        s.expect("roost_sync_delay_seconds 0.5" in s.master.get("/metrics")[1], "the delay is exported")
+        s.expect("roost_sync_delay_seconds 0.5" in without_own_labels(s.master.get("/metrics")[1]), "the delay is exported")

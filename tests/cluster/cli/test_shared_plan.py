@@ -222,6 +222,17 @@ def test_a_machine_without_its_directory_pauses_if_the_site_has_continued_withou
             assert ("roost-frontend" in boot(site.first)) == pauses
 
 
+@pytest.mark.parametrize("late_s", [1, 8])
+def test_a_machine_pauses_too_if_its_network_works_only_some_time_after_the_boot(site, late_s):
+    give_key(site.first, FIRST)
+    shutil.rmtree(site.first.etc / "setup/hosts")
+    with without_directory(site.first), concurrent.futures.ThreadPoolExecutor() as pool:
+        stopped = pool.submit(boot, site.first)
+        time.sleep(late_s)
+        with answering(SECOND, port=MUPDATE_PORT):
+            assert "roost-frontend" in stopped.result()
+
+
 def test_a_host_leaves_only_if_the_others_have_its_mail_and_a_frontend(site):
     give_key(site.first, FIRST)
     assert "no other host has a running frontend" in site.first.roost("host", "maintenance", FIRST, status=1)

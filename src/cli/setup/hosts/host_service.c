@@ -19,6 +19,7 @@
 #define MAX_ASKED_HOSTS 4
 #define REFUSALS_TO_PAUSE 3
 #define PARTNERS_PLAN_MS 45000
+#define PARTNER_AT_BOOT_MS 10000
 #define PAUSED_FILE HOST_STATE_DIR "/paused"
 
 struct follower {
@@ -65,14 +66,41 @@ static bool is_shut_out(struct setup *s)
 	return is_refused;
 }
 
-/* It may have continued alone, and will then send its plan to this host's old directory. */
-static bool has_partner_directory(struct setup *s)
+/* The other one of two hosts, if this one has the directory. Otherwise NULL. */
+static const char *partner_name(struct setup *s)
 {
 	const json_t *hosts = json_object_get(plan_summary(s), "hosts"), *own = plan_own_host(s);
 	const json_t *partner = json_array_get(hosts, own == json_array_get(hosts, 0) ? 1 : 0);
 
-	return json_array_size(hosts) == 2 && json_get_flag(own, "mupdate") &&
-	       host_answers_at(s, json_get_text(partner, "name"), HOST_MUPDATE_PORT);
+	return json_array_size(hosts) == 2 && json_get_flag(own, "mupdate") ? json_get_text(partner, "name") : NULL;
+}
+
+/* It may have continued alone, and will then send its plan to this host's old directory. */
+static bool has_partner_directory(struct setup *s)
+{
+	const char *partner = partner_name(s);
+
+	return partner != NULL && host_answers_at(s, partner, HOST_MUPDATE_PORT);
+}
+
+/* The first packets after a boot may be lost, so one failed connection does not show that the partner is down. */
+static void await_partner(struct setup *s)
+{
+	const uint64_t end = clock_mono_ms() + PARTNER_AT_BOOT_MS;
+	const char *partner = partner_name(s);
+
+	while (partner != NULL && !host_answers(s, partner)) {
+		if (!setup_pause_until(end))
+			return;
+	}
+}
+
+static bool must_pause_at_boot(struct setup *s)
+{
+	if (setup_exists(PAUSED_FILE))
+		return true;
+	await_partner(s);
+	return has_partner_directory(s) || is_shut_out(s);
 }
 
 static void pause_serving(struct setup *s)
@@ -335,8 +363,7 @@ void host_service_check(void)
 		} else if (host_has_old_directory(&s)) {
 			host_pause(&s);
 			(void)host_leave_old_directory(&s, &why);
-		} else if (s.lacks_directory &&
-		           (setup_exists(PAUSED_FILE) || has_partner_directory(&s) || is_shut_out(&s))) {
+		} else if (s.lacks_directory && must_pause_at_boot(&s)) {
 			pause_serving(&s);
 		}
 	}

@@ -135,6 +135,7 @@ def test_the_survivor_continues_alone_and_its_partner_yields(site):
     site.host = second
     site.add_user("ann")
     first.set_link("up")
+    first.until("! systemctl is-active roost-mupdate")  # it is an MX too, and ends its SMTP sessions when it yields
     assert_serves(site, second)
     second.until("roost status --check", 180)
     assert first.fails("systemctl is-active roost-mupdate") == "inactive" and "ann" in first.sh("roost user list")

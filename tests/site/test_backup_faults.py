@@ -1,11 +1,12 @@
 """Backups and restores while a bucket is lost or hangs."""
 from backed_up import LONG_AGO, Site
-from roost import wait_for, without_own_labels
+from roost import OPEN_BACKENDS, wait_for, without_own_labels
 from s3 import S3Server
 
 
 def test_all_servers_claim_their_objects_in_a_refilled_bucket(tmp_path):
-    with S3Server() as s3, Site(tmp_path, s3, settings={**s3.settings, "archive_url": s3.url("live")}) as site:
+    """A restricted member cannot notify the others. Its command warns that they need some minutes."""
+    with S3Server() as s3, Site(tmp_path, s3, settings={**s3.settings, "archive_url": s3.url("live")}, rules=OPEN_BACKENDS) as site:
         def lose(*prefixes):
             for name in site.names(prefixes):
                 del s3.objects[name]

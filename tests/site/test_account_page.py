@@ -85,7 +85,6 @@ def test_the_overview_and_the_settings_for_clients(m, page):
     page.tab_to("Set up a mail app")
     page.press(Keys.ENTER)
     page.wait_text("main", m.info["frontends"][0]["imap"].split(":")[1])
-    page.fill({"Your address": "fred@example.org"})
     with urllib.request.urlopen(page.control("Download the profile").get_attribute("href"), timeout=30) as profile:
         assert b"fred@example.org" in profile.read()
     page.look("account-setup")

@@ -243,6 +243,18 @@ static bool add_separation_keys(const struct murder *m, struct buffer *to, const
 	       (d->kind != DAEMON_LOGIN || add_login_secrets(m, to, why));
 }
 
+/* Store ACCOUNT with a new password, which PASSWORD_R receives. */
+static bool add_daemon_account(const struct murder *m, const char *account, char password_r[PASSWORD_SIZE + 1],
+                               struct fault *why)
+{
+	if (!murder_site_forget_accounts(m, why))
+		return false;
+	if (!murder_make_password(password_r, why))
+		return false;
+	return users_set_password(murder_path(m, "users"), bytes_of(account), bytes_of(password_r), USERS_ITERATIONS,
+	                          why);
+}
+
 const char *murder_port_of(const char *address)
 {
 	const char *colon = strrchr(address, ':');
@@ -308,9 +320,7 @@ static bool write_pair(struct murder *m, size_t i, struct ports *p, struct fault
 	struct services at[MURDER_MEMBERS];
 	struct buffer peers = { 0 };
 	char password[PASSWORD_SIZE + 1];
-	bool ok = murder_site_forget_accounts(m, why) && murder_make_password(password, why) &&
-	          users_set_password(murder_path(m, "users"), bytes_of(pair[0].server), bytes_of(password),
-	                             USERS_ITERATIONS, why);
+	bool ok = add_daemon_account(m, pair[0].server, password, why);
 
 	for (size_t k = 0; ok && k < MURDER_MEMBERS; k++) {
 		ok = choose_services(p, true, 100 + 20 * i + 10 * k, &at[k], why);
@@ -348,10 +358,7 @@ static const char *shared_password(const struct murder *m, enum daemon_kind kind
 			return config_string(d->config, "proxy_password");
 	}
 	password = arena_alloc(m->arena, PASSWORD_SIZE + 1);
-	if (!murder_site_forget_accounts(m, why) || !murder_make_password(password, why) ||
-	    !users_set_password(murder_path(m, "users"), bytes_of(account), bytes_of(password), USERS_ITERATIONS, why))
-		return NULL;
-	return password;
+	return add_daemon_account(m, account, password, why) ? password : NULL;
 }
 
 static bool write_front(struct murder *m, size_t i, struct ports *p, struct fault *why)

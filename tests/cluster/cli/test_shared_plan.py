@@ -223,13 +223,14 @@ def test_a_machine_without_its_directory_pauses_if_the_site_has_continued_withou
 
 
 @pytest.mark.parametrize("late_s", [1, 8])
-def test_a_machine_pauses_too_if_its_network_works_only_some_time_after_the_boot(site, late_s):
-    give_key(site.first, FIRST)
+@pytest.mark.parametrize("own, other", [(SECOND, FIRST), (FIRST, SECOND)], ids=["refused", "partner has a directory"])
+def test_a_machine_pauses_too_if_its_network_works_only_some_time_after_the_boot(site, own, other, late_s):
+    give_key(site.first, own)
     shutil.rmtree(site.first.etc / "setup/hosts")
     with without_directory(site.first), concurrent.futures.ThreadPoolExecutor() as pool:
         stopped = pool.submit(boot, site.first)
         time.sleep(late_s)
-        with answering(SECOND, port=MUPDATE_PORT):
+        with answering(other, 403), answering(other, port=MUPDATE_PORT):
             assert "roost-frontend" in stopped.result()
 
 

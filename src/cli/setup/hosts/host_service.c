@@ -19,7 +19,7 @@
 #define MAX_ASKED_HOSTS 4
 #define REFUSALS_TO_PAUSE 3
 #define PARTNERS_PLAN_MS 45000
-#define PARTNER_AT_BOOT_MS 10000
+#define NETWORK_AT_BOOT_MS 10000
 #define PAUSED_FILE HOST_STATE_DIR "/paused"
 
 struct follower {
@@ -66,30 +66,37 @@ static bool is_shut_out(struct setup *s)
 	return is_refused;
 }
 
-/* The other one of two hosts, if this one has the directory. Otherwise NULL. */
-static const char *partner_name(struct setup *s)
+/* The other one of two hosts may have continued alone, and will then send its plan to this host's old directory. */
+static bool has_partner_directory(struct setup *s)
 {
 	const json_t *hosts = json_object_get(plan_summary(s), "hosts"), *own = plan_own_host(s);
 	const json_t *partner = json_array_get(hosts, own == json_array_get(hosts, 0) ? 1 : 0);
 
-	return json_array_size(hosts) == 2 && json_get_flag(own, "mupdate") ? json_get_text(partner, "name") : NULL;
+	return json_array_size(hosts) == 2 && json_get_flag(own, "mupdate") &&
+	       host_answers_at(s, json_get_text(partner, "name"), HOST_MUPDATE_PORT);
 }
 
-/* It may have continued alone, and will then send its plan to this host's old directory. */
-static bool has_partner_directory(struct setup *s)
+/* Whether the site has other hosts, and none of them answers. */
+static bool is_cut_off(struct setup *s)
 {
-	const char *partner = partner_name(s);
+	const json_t *host;
+	size_t i, asked = 0;
 
-	return partner != NULL && host_answers_at(s, partner, HOST_MUPDATE_PORT);
+	json_array_foreach (json_object_get(plan_summary(s), "hosts"), i, host) {
+		if (host == plan_own_host(s) || asked++ >= MAX_ASKED_HOSTS)
+			continue;
+		if (host_answers(s, json_get_text(host, "name")))
+			return false;
+	}
+	return asked > 0;
 }
 
-/* The first packets after a boot may be lost, so one failed connection does not show that the partner is down. */
-static void await_partner(struct setup *s)
+/* The first packets after a boot may be lost, so one failed connection does not show that a host is down. */
+static void await_network(struct setup *s)
 {
-	const uint64_t end = clock_mono_ms() + PARTNER_AT_BOOT_MS;
-	const char *partner = partner_name(s);
+	const uint64_t end = clock_mono_ms() + NETWORK_AT_BOOT_MS;
 
-	while (partner != NULL && !host_answers(s, partner)) {
+	while (is_cut_off(s)) {
 		if (!setup_pause_until(end))
 			return;
 	}
@@ -99,7 +106,7 @@ static bool must_pause_at_boot(struct setup *s)
 {
 	if (setup_exists(PAUSED_FILE))
 		return true;
-	await_partner(s);
+	await_network(s);
 	return has_partner_directory(s) || is_shut_out(s);
 }
 

@@ -46,6 +46,37 @@ def test_a_message_is_accepted_only_after_the_replica_has_synced_its_copy(mode):
             assert time.monotonic() - began >= 2
 
 
+def test_a_claimed_message_enters_the_queue_only_after_an_asynchronous_replica_has_synced_the_claim():
+    with cluster(sync_mode="async") as m:
+        one, two = m.host("one"), m.host("two")
+        replica = next(name for name, member in m.members.items() if member is not m.master())
+        one.receive()
+        with schedule.faults(f"disk,backend:{replica}/*,2000"):
+            one.stop()
+            wait_for(lambda: arriving(two) or two.files(), "the copy is fetched", 60)
+            began = time.monotonic()
+            wait_for(two.files, "the takeover")
+            assert time.monotonic() - began >= 1
+
+
+def test_a_former_owner_cannot_store_a_copy_again_that_was_taken_over():
+    with cluster(queue_takeover_s=60) as m:
+        one, two = m.host("one"), m.host("two")
+        queue_id = one.receive()
+        one.stop()
+        content = contents(one)[queue_id]
+        wait_for(two.files, "the takeover", 120)
+        two.files()[queue_id].unlink()
+        with hanging_syncs(one):
+            one.boot()
+            wait_for(lambda: not one.files(), "the owner has removed its file, but not told the server")
+            (one.dir / "incoming" / queue_id).write_bytes(content)
+            assert one.ask_milter(queue_id) == "c"  # as a request that was delayed in the network
+            one.stop()
+        time.sleep(90)  # of the scheduler's clock, and more than queue_takeover_s
+        assert not two.files() and "queue.copy.damaged" not in two.log.read_text()
+
+
 def test_a_copy_is_claimed_only_after_its_file_is_synced():
     with cluster() as m:
         one, two = m.host("one"), m.host("two")

@@ -181,6 +181,8 @@ def test_everything_else_is_as_it_was(site):
     assert webmail.list_contacts(site, FRED) == {"Pat": "pat@example.net"}
     for host in running(site):
         assert [spam_training.verdict(site, host, ANN, words) for words in (spam_training.SPAM, spam_training.HAM)] == ["Junk", "INBOX"]
+        assert "domain_admins_keep_names: yes" in host.sh("cat /etc/roost/frontend.conf")
+        assert "defaultacl: none" in host.sh("cat /etc/roost/backend-*.conf")
     site.sh(f"roost restore --user ann --as ann-then --until {site.backed_up:%Y-%m-%dT%H:%M:%SZ}; echo '{internet.PASSWORD}' | roost user passwd ann-then")
     assert site.stored("ann-then", site.early)[0] == "INBOX"
     before = own_certificate(site, site.host)

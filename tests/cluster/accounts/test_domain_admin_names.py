@@ -193,6 +193,27 @@ def test_a_session_keeps_its_names_across_a_failover():
         assert shared_folders(m) == []
 
 
+def test_a_move_a_restore_and_a_reused_name(tmp_path):
+    with firm(backends=TWO_SERVERS) as m:
+        appoint(m)
+        save(m.at(OLA))
+        m.roost("backup", tmp_path / "backup", m.first)
+        m.roost("user", "move", OLA, "backendb")
+        ola = m.at(OLA)
+        save(ola)
+        assert status(m.at("admin"), "user/ola/Sent@firm.example") == 2
+
+        said(ola, "DELETE Sent")
+        m.roost("restore", "--from", tmp_path / "backup", "--user", OLA)
+        assert status(m.at(OLA), "Sent") == 1
+        assert "Other Users/eve" in said(m.at(OLA), 'LIST "" *')
+
+        m.roost("user", "delete", OLA)
+        m.create_account(OLA, "backenda")
+        assert status(m.at(OLA), "Sent") == 0 and "eve" not in said(m.at(OLA), 'LIST "" *')
+        assert shared_folders(m) == [] and exposed(m) == {}
+
+
 @pytest.mark.parametrize("frontend, backend", [("yes", "no"), ("no", "yes")])
 def test_the_frontend_decides_for_its_sessions(frontend, backend):
     with firm(frontend, backend, rules=OPEN_BACKENDS) as m:

@@ -2,7 +2,10 @@
 #ifndef ROOST_UNIT_BACKUP_LIB_H
 #define ROOST_UNIT_BACKUP_LIB_H
 
+#include <fcntl.h>
+
 #include "store_backup.h"
+#include "store_lib.h"
 
 static inline bool backup_in_state(const struct store_options *o, const char *dir, enum backup_state state, FILE *out,
                                    struct fault *why)
@@ -10,6 +13,20 @@ static inline bool backup_in_state(const struct store_options *o, const char *di
 	const struct backup_request r = { .run = { "north", "one", state, 1 }, .out = out };
 
 	return store_backup(o, dir, &r, why) && store_backup_record(dir, &r.run, 1, why);
+}
+
+/* LMDB's lock belongs to a process, so a backup in the test's process takes itself for the only user of the open store
+ * NAME. Versions 0.9.27 to 0.9.31 then destroy the shared mutexes when it ends. This lock belongs to the returned
+ * descriptor, and so acts like that of a daemon. */
+static inline int lock_as_daemon(const char *name)
+{
+	const struct flock shared = { .l_type = F_RDLCK, .l_len = 1 };
+	char *path = must_printf("%s/%s/index/lock.mdb", base, name);
+	const int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+	assert_int_equal(fcntl(fd, F_OFD_SETLK, &shared), 0);
+	free(path);
+	return fd;
 }
 
 static inline bool backup_partition(const struct store_options *o, const char *dir, FILE *out, struct fault *why)

@@ -20,7 +20,8 @@ DAY = 24 * 3600
 
 @pytest.fixture(name="etcd")
 def small_etcd():
-    etcd = Etcd(1, options=["--quota-backend-bytes", str(QUOTA)]).start()
+    """It commits each write alone. Otherwise its size grows by whole batches, and can jump from below 80% to the quota."""
+    etcd = Etcd(1, options=["--quota-backend-bytes", str(QUOTA), "--backend-batch-limit", "1"]).start()
     yield etcd
     etcd.stop()
 

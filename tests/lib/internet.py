@@ -155,6 +155,7 @@ class Internet:
         while lacking := lacking or re.findall(r"(\S+) => not found", host.sh("ldconfig; ldd /usr/bin/roost $(find /usr/local/lib -name 'lib*.so.*')")):
             shutil.copy(re.search(rf"=> (\S+/{re.escape(lacking.pop())})\n", run("ldconfig", "-p"))[1], host.root / "usr/local/lib")
         host.sh("systemd-sysusers; systemd-tmpfiles --create roost.conf; systemctl daemon-reload")
+        host.sh("sync -f /usr")  # as dpkg does; otherwise a power failure leaves an empty program, which always succeeds
 
     def publish_host(self, name, *addresses):
         self.dns.set(name, "A", *addresses)

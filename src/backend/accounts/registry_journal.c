@@ -25,6 +25,7 @@
 #include "registry_rules.h"
 #include "registry_survey.h"
 #include "store.h"
+#include "store_erase.h"
 
 #define KEYS_PER_ROUND 500
 #define BYTES_PER_ROUND (128u << 10)

@@ -366,10 +366,11 @@ static void look_into(const struct whole_member *m, const char *name, bool *is_f
 bool check_all_there(const struct whole_member *ignored)
 {
 	bool *is_found = must_calloc(w.op_cap + 1, sizeof(bool));
+	uint64_t *earlier_lsn = w.lsn_of_op;
 	bool all = true;
 	lsn_t first = 1;
 
-	memset(w.lsn_of_op, 0, w.op_cap * sizeof(*w.lsn_of_op));
+	w.lsn_of_op = must_calloc(w.op_cap + 1, sizeof(*w.lsn_of_op));
 	for (size_t i = 0; i < w.count; i++)
 		first = store_first_lsn(w.members[i].store) > first ? store_first_lsn(w.members[i].store) : first;
 	w.agreed_last = first - 1; /* what all have whole */
@@ -386,11 +387,15 @@ bool check_all_there(const struct whole_member *ignored)
 	}
 	w.is_async = true;
 	for (uint64_t op = 1; op < w.op_cap; op++) {
+		/* Its entry has been compacted, and its writer may still repeat it. */
+		if (w.lsn_of_op[op] == 0 && is_found[op])
+			w.lsn_of_op[op] = earlier_lsn[op];
 		if (!w.is_acked[op] || w.lsn_of_op[op] != 0 || is_found[op])
 			continue;
 		all = false;
 		tell("operation %llu is not there yet", (unsigned long long)op);
 	}
+	free(earlier_lsn);
 	free(is_found);
 	return all;
 }

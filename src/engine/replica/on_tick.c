@@ -162,8 +162,14 @@ static void hand_over(struct replica *r)
 	/* Everything we have is committed, and on the member that takes over: nothing is left to lose. */
 	if (r->committed != r->last || r->applied != r->last || r->peers[to].acked != r->last)
 		return;
-	/* The directory names only a member of the set, so a remote member enters it first. */
-	replica_ask(r, (r->in_sync & MEMBER_BIT(to)) != 0 ? to : r->o.self, r->in_sync | MEMBER_BIT(to));
+	if ((r->in_sync & MEMBER_BIT(to)) != 0) {
+		replica_ask(r, to, r->in_sync);
+		return;
+	}
+	/* The directory names only a member of the set, so a remote member enters it first. From that request on, the
+	 * master serves only while it has the member's lease. */
+	if (r->now_ms < r->peers[to].lease_until)
+		replica_ask(r, r->o.self, r->in_sync | MEMBER_BIT(to));
 }
 
 static void note_progress(struct replica *r)

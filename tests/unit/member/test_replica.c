@@ -18,9 +18,11 @@ static void config(uint64_t epoch, const char *master, const char *in_sync)
 }
 
 /* Member b of a and b starts with ten entries of epoch 7, and hears of the configuration. */
-static void start(void)
+static void start_with_remote(member_set_t remote)
 {
-	const struct replica_options o = { .count = 2, .names = { "a", "b" }, .self = 1, .lease_ms = LEASE };
+	const struct replica_options o = {
+		.count = 2, .names = { "a", "b" }, .self = 1, .lease_ms = LEASE, .remote = remote
+	};
 	static struct history h;
 
 	h.count = 0;
@@ -29,6 +31,11 @@ static void start(void)
 	core = replica_new(&o);
 	step((struct replica_event){ .type = EVENT_START, .start = { 10, 10, 10, .history = &h } });
 	step((struct replica_event){ .type = EVENT_DIRECTORY_UP });
+}
+
+static void start(void)
+{
+	start_with_remote(0);
 }
 
 static void hear(enum message_type type, uint64_t lsn)
@@ -136,6 +143,30 @@ static void commits_wait_briefly_for_a_member_that_has_nearly_caught_up(void **s
 	hear_follower(MESSAGE_ACK, 14);
 	assert_int_equal(find(ACTION_ASK)->in_sync, 3);
 	assert_int_equal(replica_committed(core), 14);
+	replica_free(&core);
+}
+
+static void a_hand_over_waits_for_the_lease_of_a_remote_member(void **state)
+{
+	(void)state;
+	start_with_remote(1);
+	config(8, "b", "b");
+	config(9, "b", "b");
+	now += 2 * LEASE;
+	open_term();
+	step((struct replica_event){ .type = EVENT_APPLIED, .lsn = 11 });
+	step((struct replica_event){ .type = EVENT_PEER_UP, .peer = 0 });
+	hear_follower(MESSAGE_HELLO, 10);
+	hear_follower(MESSAGE_BEACON_ACK, 11);
+	now += LEASE;
+	step((struct replica_event){ .type = EVENT_PROMOTE, .peer = 0 });
+	assert_null(find(ACTION_ASK));
+	assert_true(replica_may_act(core, now));
+
+	hear_follower(MESSAGE_BEACON_ACK, 11);
+	assert_non_null(find(ACTION_ASK));
+	assert_int_equal(find(ACTION_ASK)->in_sync, 3);
+	assert_true(replica_may_act(core, now));
 	replica_free(&core);
 }
 
@@ -644,6 +675,7 @@ int main(void)
 		cmocka_unit_test(a_grant_to_an_earlier_life_waits_for_the_lease_that_this_one_gave),
 		cmocka_unit_test(a_member_that_starts_as_master_waits_for_what_an_earlier_life_may_have_promised),
 		cmocka_unit_test(commits_wait_briefly_for_a_member_that_has_nearly_caught_up),
+		cmocka_unit_test(a_hand_over_waits_for_the_lease_of_a_remote_member),
 		cmocka_unit_test(an_acknowledgement_that_overtakes_its_epoch_is_requested_again),
 		cmocka_unit_test(a_slow_member_is_avoided_only_while_enough_copies_remain),
 		cmocka_unit_test(a_member_that_lacks_packs_asks_last),

@@ -15,18 +15,33 @@ static inline bool backup_in_state(const struct store_options *o, const char *di
 	return store_backup(o, dir, &r, why) && store_backup_record(dir, &r.run, 1, why);
 }
 
-/* LMDB's lock belongs to a process, so a backup in the test's process takes itself for the only user of the open store
- * NAME. Versions 0.9.27 to 0.9.31 then destroy the shared mutexes when it ends. This lock belongs to the returned
- * descriptor, and so acts like that of a daemon. */
-static inline int lock_as_daemon(const char *name)
+struct daemon_locks {
+	int index, catalog;
+};
+
+static inline int lock_database(const char *name, const char *dir)
 {
 	const struct flock shared = { .l_type = F_RDLCK, .l_len = 1 };
-	char *path = must_printf("%s/%s/index/lock.mdb", base, name);
+	char *path = must_printf("%s/%s/%s/lock.mdb", base, name, dir);
 	const int fd = open(path, O_RDONLY | O_CLOEXEC);
 
 	assert_int_equal(fcntl(fd, F_OFD_SETLK, &shared), 0);
 	free(path);
 	return fd;
+}
+
+/* LMDB's lock belongs to a process, so a backup in the test's process takes itself for the only user of the open store
+ * NAME. Versions 0.9.27 to 0.9.31 then destroy the shared mutexes when it ends. These locks belong to their
+ * descriptors, and so act like those of a daemon. The store must have packs. */
+static inline struct daemon_locks lock_as_daemon(const char *name)
+{
+	return (struct daemon_locks){ lock_database(name, "index"), lock_database(name, "journal/packs/catalog") };
+}
+
+static inline void unlock_as_daemon(struct daemon_locks *locks)
+{
+	file_close(&locks->index);
+	file_close(&locks->catalog);
 }
 
 static inline bool backup_partition(const struct store_options *o, const char *dir, FILE *out, struct fault *why)

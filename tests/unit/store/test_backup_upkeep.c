@@ -14,7 +14,7 @@
 static struct arena arena;
 static struct partition_options member;
 static struct store *live;
-static int live_lock;
+static struct daemon_locks live_locks;
 static const char *backup;
 static struct fault failure;
 
@@ -26,9 +26,9 @@ static int set_up(void **state)
 	member = (struct partition_options){ 1, { "default" }, { options("live") } };
 	member.at[0].dir = arena_printf(&arena, "%s/live", base);
 	live = open_with_boxes("live", STORE_LEVEL_PACKS);
-	live_lock = lock_as_daemon("live");
 	deliver_number(live, 0, 1, 1);
 	pack_everything(live);
+	live_locks = lock_as_daemon("live");
 	deliver_number(live, 0, 1, 2);
 	return 0;
 }
@@ -36,7 +36,7 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
 	(void)stop_recording_syncs(state);
-	file_close(&live_lock);
+	unlock_as_daemon(&live_locks);
 	store_close(&live);
 	arena_fini(&arena);
 	return drop_base(state);

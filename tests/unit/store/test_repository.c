@@ -19,7 +19,7 @@ static struct config *config;
 static struct repository repo;
 static struct partition_options member;
 static struct store *live;
-static int live_lock;
+static struct daemon_locks live_locks;
 static const char *states[MAX_POINTS]; /* dumps, by serial */
 static int64_t now_s;
 static struct fault failure;
@@ -83,15 +83,15 @@ static int set_up(void **state)
 	repo.may_delete = true;
 	member = partition("live");
 	live = open_with_boxes("live", STORE_LEVEL_PACKS);
-	live_lock = lock_as_daemon("live");
 	add_mail();
 	pack_everything(live);
+	live_locks = lock_as_daemon("live");
 	return 0;
 }
 
 static int tear_down(void **state)
 {
-	file_close(&live_lock);
+	unlock_as_daemon(&live_locks);
 	store_close(&live);
 	repository_close(&repo);
 	config_free(&config);
@@ -372,10 +372,10 @@ static void another_history_is_not_appended_to_the_stored_one(void **state)
 	(void)back_up(run_after(HOUR));
 	(void)back_up(run_after(HOUR));
 	assert_true(restore(&points().at[0], "rewound"));
-	file_close(&live_lock);
+	unlock_as_daemon(&live_locks);
 	store_close(&live);
 	live = must_open("rewound");
-	live_lock = lock_as_daemon("rewound");
+	live_locks = lock_as_daemon("rewound");
 	member = partition("rewound");
 	add_mail();
 	(void)back_up(run_after(HOUR));

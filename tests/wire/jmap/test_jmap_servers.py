@@ -34,18 +34,22 @@ def frozen(daemon):
 
 @contextlib.contextmanager
 def frozen_server(m):
-    """No member can take over, so calls wait however long the test takes."""
+    """No member can take over, so calls wait until the frontend gives up its login at the server."""
     wait_for(m.in_sync_master, "a master")
     with frozen(m.members["backenda1"]), frozen(m.members["backenda2"]):
         yield
 
 
+def api_request(user, method, arguments):
+    body = json.dumps({"using": USING, "methodCalls": [user.invocation(0, method, arguments)]})
+    return head("/jmap/api", "Authorization: " + user.authorization, "Content-Type: application/json", f"Content-Length: {len(body)}", method="POST") + body
+
+
 def begin(user, method, arguments):
     """A connection whose request has begun to run."""
-    body = json.dumps({"using": USING, "methodCalls": [user.invocation(0, method, arguments)]})
     calls = metric(user.frontend, CALLS)
     c = Http1(user.frontend.http)
-    c.send(head("/jmap/api", "Authorization: " + user.authorization, "Content-Type: application/json", f"Content-Length: {len(body)}", method="POST") + body)
+    c.send(api_request(user, method, arguments))
     wait_for(lambda: metric(user.frontend, CALLS) > calls, "the call begins")
     return c
 
@@ -57,12 +61,18 @@ def result(c):
 
 def test_concurrency_limit(m, ann):
     """RFC 8620 sections 2 and 3.6.1."""
-    with frozen_server(m):
-        running = [begin(ann, "Mailbox/get", {}) for _ in range(32)]
-        r = ann.post({"using": [], "methodCalls": []})
-    problem = json.loads(r.body)
-    assert (r.status, problem["type"], problem["limit"]) == (429, URN + "error:limit", "maxConcurrentRequests")
-    assert [result(c)[0] for c in running] == ["Mailbox/get"] * 32 and ann.call("Mailbox/get")
+    with contextlib.ExitStack() as stack:
+        running = [stack.enter_context(Http1(m.front.http)) for _ in range(32)]
+        calls = metric(m.front, CALLS)
+        with frozen_server(m):
+            for c in running:
+                c.send(api_request(ann, "Mailbox/get", {}))
+            wait_for(lambda: metric(m.front, CALLS) == calls + 32, "the calls begin")
+            r = ann.post({"using": [], "methodCalls": []})
+        problem = json.loads(r.body)
+        assert (r.status, problem["type"], problem["limit"]) == (429, URN + "error:limit", "maxConcurrentRequests")
+        assert [result(c)[0] for c in running] == ["Mailbox/get"] * 32
+    assert ann.call("Mailbox/get")
 
 
 def test_downloads_occupy_a_limited_number_of_links(m, ann):

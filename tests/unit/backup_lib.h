@@ -4,6 +4,7 @@
 
 #include <fcntl.h>
 
+#include "file.h"
 #include "store_backup.h"
 #include "store_lib.h"
 

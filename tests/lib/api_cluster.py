@@ -9,7 +9,8 @@ DOMAINS = {"virtdomains": "userid", "defaultdomain": "example.org"}
 class ApiCluster(Murder):
     def __init__(self, frontends=(DOMAINS, DOMAINS), **options):
         """FRONTENDS has the settings for each of the two frontends. OPTIONS go to the base class."""
-        super().__init__(**{"users": ("newcomer",), "backends": {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, "limits": DOMAINS,
+        limits = {**DOMAINS, "sendmail": "/bin/true"}  # a forward needs that program, which the machine may lack
+        super().__init__(**{"users": ("newcomer",), "backends": {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, "limits": limits,
                             "partitions": ("fast",), **options})
         self.start()
         wait_for_level(self)

@@ -154,8 +154,8 @@ def set_environment():
     os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # or each batch would compile tests/lib again
     # Memory that is reused costs less. Up to LLVM 16, the sanitizers can misjudge the size of a library's thread-local data, and crash.
-    for name, options in ("ASAN", "quarantine_size_mb=8:malloc_context_size=4:handle_sigill=1"), ("TSAN", f"suppressions={ROOT}/tests/tsan.supp"):
-        os.environ[f"{name}_OPTIONS"] = f"{options}:intercept_tls_get_addr=0:{os.environ.get(f'{name}_OPTIONS', '')}"
+    for name, options in ("ASAN", "quarantine_size_mb=8:malloc_context_size=4:handle_sigill=1:"), ("TSAN", ""):
+        os.environ[f"{name}_OPTIONS"] = f"{options}intercept_tls_get_addr=0:{os.environ.get(f'{name}_OPTIONS', '')}"
 
 
 def make_scratch_directory():

@@ -190,17 +190,22 @@ def test_a_hang_names_the_waiting_threads(run):
 
 
 def test_a_stall_happens_once_and_only_in_a_window(run):
+    """Some uses of a mutex are steps too. Python has some as the window opens, and none in a call through PyDLL."""
     program = """
+        import ctypes
+        step = ctypes.PyDLL(None).sched_yield
         def timed():
             began = time.monotonic()
-            os.sched_yield()
+            step()
             return round(time.monotonic() - began)
-        before = timed()
+        before = [timed() for _ in range(10)]
         with schedule.faults() as window:
-            print(before, timed(), timed(), timed())
-        print(len(window.fired))
+            during = [timed() for _ in range(10)]
+        print(sum(before), sum(during), len(window.fired), during.index(90))
     """
-    assert output(run(program, "--fault", "stall,*/main,90000,2")).split() == ["0", "0", "90", "0", "1"]
+    fifth, sixth = (list(map(int, output(run(program, "--fault", f"stall,*/main,90000,{number}")).split())) for number in (5, 6))
+    assert fifth[:3] == sixth[:3] == [0, 90, 1]
+    assert fifth[3] <= 4 and sixth[3] == fifth[3] + 1
 
 
 def test_a_hang_lasts_from_its_operation_until_the_next_or_its_limit(run):

@@ -371,7 +371,7 @@ def test_a_client_that_does_not_read(port, mail, murder):
         assert q.ok("STAT").startswith("5 ")
         assert processor_time(daemon) - begin < 2
         q.close()
-    if "asan" not in os.environ.get("ROOST", ""):
+    if not re.search("build-[at]san", os.environ.get("ROOST", "")):  # a sanitizer multiplies the memory
         assert rss() - before < 8 * 2048, "a megabyte or two each, of the 5 that a message of them has"
     slow = Pop3(port, "fred")
     slow.s.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 32768)

@@ -78,8 +78,15 @@ static struct arena *arena_for_token(struct csync_reader *r)
 	return &r->record_arena;
 }
 
+static bool is_line_too_long(const struct csync_reader *r)
+{
+	return r->line_bytes + r->record_bytes + r->token.n > r->max_bytes;
+}
+
 static enum csync_event end_token(struct csync_reader *r, enum csync_kind kind)
 {
+	if (is_line_too_long(r))
+		return give_up(r, "the line is too long");
 	const struct bytes text = arena_copy(arena_for_token(r), buffer_bytes(&r->token));
 
 	if (is_between_records(r))
@@ -314,7 +321,7 @@ enum csync_event csync_read(struct csync_reader *r, struct cursor *in)
 
 		event = step(r, in);
 		r->offset += (uint64_t)(in->p - start);
-		if (r->line_bytes + r->record_bytes + r->token.n > r->max_bytes)
+		if (is_line_too_long(r))
 			return give_up(r, "the line is too long");
 	}
 	return event;

@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -27,6 +28,27 @@ static void records_take_no_room_in_their_line(void **state)
 	assert_int_equal(feed(&r, "))\r\n"), CSYNC_LINE);
 	assert_true(bytes_equal_str(csync_get_text(csync_at(&r.line, 2), "NAME"), "a b"));
 	csync_reader_fini(&r);
+}
+
+static void the_name_of_a_dumped_file_is_limited_however_it_arrives(void **state)
+{
+	const size_t pieces[] = { 1, 100, 4096 };
+	char line[2048];
+
+	(void)snprintf(line, sizeof(line), "D UNDUMP x (NIL %01500d {1+}\r\nx)\r\n", 0);
+	for (size_t i = 0; i < sizeof(pieces) / sizeof(pieces[0]); i++) {
+		struct csync_reader r = { .max_bytes = 1024 };
+		enum csync_event event = CSYNC_MORE;
+
+		for (struct bytes in = bytes_of(line); event == CSYNC_MORE; in = bytes_from(in, pieces[i])) {
+			struct cursor c = cursor_of(bytes_sub(in, 0, pieces[i]));
+
+			event = csync_read(&r, &c);
+		}
+		assert_int_equal(event, CSYNC_BAD);
+		assert_string_equal(r.problem, "the line is too long");
+		csync_reader_fini(&r);
+	}
 }
 
 static void maps_may_start_on_indented_lines(void **state)
@@ -92,6 +114,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(records_take_no_room_in_their_line),
 		cmocka_unit_test(files_of_a_dump_take_no_room_in_their_line),
+		cmocka_unit_test(the_name_of_a_dumped_file_is_limited_however_it_arrives),
 		cmocka_unit_test(maps_may_start_on_indented_lines),
 		cmocka_unit_test(malformed_lines_are_refused),
 	};

@@ -179,7 +179,10 @@ def test_the_absence_of_the_scheduler_is_a_skip(project, monkeypatch):
 
 @pytest.fixture(scope="module")
 def surveys():
-    return [Survey(part) for part in PARTS]
+    """The release check measures no coverage, but `make test-all`, which runs these tests, does."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.delenv("TEST_COVERAGE_DIR", raising=False)
+        yield [Survey(part) for part in PARTS]
 
 
 def python_selections(surveys):

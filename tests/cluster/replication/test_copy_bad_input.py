@@ -7,7 +7,7 @@ import sync_peer as sync
 from load import USERS
 from roost import kill_together, status, wait_for
 from server import Server
-from snapshots import LIMITS, fill
+from snapshots import LIMITS, fill, offered
 from sync_peer import FakeMaster, SyncPeer, port
 from tools import dump, dump_without_lsn
 
@@ -21,18 +21,6 @@ def giver():
         before = dump_without_lsn(s.first)
         yield s
         assert dump_without_lsn(s.first) == before and s.master() is s.first
-
-
-def offered(s, have=0):
-    """Up to the OFFER of what the empty member lacks: the connection, and its LSN and octets in all."""
-    peer = SyncPeer.dial(port(s.first))
-    assert peer.login("backenda", "backenda2") == b"Obackenda1"
-    peer.say(sync.HELLO, 0, have, 0, 0, sync.history())
-    m = peer.hear(sync.OFFER, sync.WELCOME)
-    assert m[0] == sync.OFFER and m[2] == 0
-    lsn, offset, following, left, total = (int.from_bytes(m[5][i:i + 8], "little") for i in range(0, 40, 8))
-    assert (offset, following) == (0, 0) and left == total > 1000000
-    return peer, lsn, total
 
 
 def test_a_taker_that_is_broken_ends_its_connection(giver):

@@ -57,6 +57,7 @@ struct snapshot_sender {
 	/* For each member. */
 	struct kept {
 		struct store_source *source; /* of a snapshot that was broken off; NULL: none */
+		lsn_t lsn;                   /* of that snapshot, even while a job still has its source; 0: none */
 		uint64_t until_ms;
 		uint64_t not_before_ms; /* the next offer, after a failure */
 	} kept[REPLICA_MEMBERS_MAX];
@@ -72,7 +73,7 @@ struct snapshot_sending {
 	lsn_t common;
 	lsn_t unsendable;         /* the checkpoint must not be older than this entry; 0: any is good */
 	struct store_source *src; /* NULL: not opened yet; the job's while there is one */
-	lsn_t lsn;                /* its */
+	lsn_t lsn;                /* its, or of the one that is being opened; the journal after it is held */
 	bool is_offered, is_accepted, is_all_sent;
 	bool may_omit_packs;
 	bool is_fill;              /* only the packs are sent, so there is no SRC */
@@ -118,17 +119,30 @@ uint64_t snapshot_send_bytes(const struct member_partition *p)
 	return p->sender->bytes;
 }
 
+/* A former master may have to cut its journal below the checkpoint. */
+static bool may_keep(const struct snapshot_sending *s)
+{
+	const struct writer *w = s->partition->writer;
+
+	return !w->is_closed && replica_role(w->core) == REPLICA_MASTER;
+}
+
+static void keep_journal(const struct snapshot_sending *s)
+{
+	struct kept *kept = &s->partition->sender->kept[s->peer];
+
+	kept->lsn = s->lsn;
+	kept->until_ms = clock_mono_ms() + KEPT_MS;
+}
+
 static void free_sending(struct snapshot_sending *s)
 {
-	struct member_partition *p = s->partition;
-	struct writer *w = p->writer;
-	struct kept *kept = &p->sender->kept[s->peer];
+	struct kept *kept = &s->partition->sender->kept[s->peer];
 
-	/* Who is master no more may have to cut its journal below that checkpoint. */
-	if (s->is_accepted && !w->is_closed && replica_role(w->core) == REPLICA_MASTER) {
+	if (s->is_accepted && may_keep(s)) {
+		keep_journal(s);
 		store_source_close(&kept->source);
 		kept->source = s->src;
-		kept->until_ms = clock_mono_ms() + KEPT_MS;
 		s->src = NULL;
 	}
 	store_source_close(&s->src);
@@ -149,11 +163,14 @@ void snapshot_send_end(struct link *l)
 	s->link = NULL;
 	if (s->job == JOB_NONE)
 		free_sending(s);
+	else if (s->is_accepted && may_keep(s))
+		keep_journal(s);
 }
 
 void snapshot_send_forget_kept(struct member_partition *p, size_t peer)
 {
 	store_source_close(&p->sender->kept[peer].source);
+	p->sender->kept[peer].lsn = 0;
 }
 
 bool snapshot_send_is_idle(const struct member_partition *p)
@@ -584,6 +601,8 @@ static void begin_sending(struct snapshot_sending *s, const struct peer_message 
 		kept->source = NULL;
 	}
 	s->wanted = msg->copy.lsn;
+	if (s->wanted < s->lsn)
+		s->lsn = s->wanted;
 	s->may_omit_packs = msg->lsn == MESSAGE_WITHOUT_PACKS;
 	s->offset = msg->copy.offset;
 	s->next = msg->copy.next;
@@ -644,7 +663,7 @@ void snapshot_send_tick(struct member_partition *p)
 		const struct link *l = w->peers[i].link;
 		const struct kept *kept = &p->sender->kept[i];
 
-		if (kept->source != NULL && now >= kept->until_ms)
+		if (kept->lsn != 0 && now >= kept->until_ms)
 			snapshot_send_forget_kept(p, i);
 		if (l != NULL && l->sending != NULL)
 			sending_tick(l->sending, now);
@@ -672,10 +691,10 @@ lsn_t snapshot_send_first_wanted(const struct member_partition *p)
 
 	for (size_t i = 0; i < w->count; i++) {
 		const struct link *l = w->peers[i].link;
-		const struct store_source *kept = p->sender->kept[i].source;
+		const lsn_t kept = p->sender->kept[i].lsn;
 
-		if (kept != NULL)
-			hold_from(&hold, store_source_lsn(kept) + 1);
+		if (kept != 0)
+			hold_from(&hold, kept + 1);
 		if (l != NULL && l->sending != NULL && l->sending->lsn > 0)
 			hold_from(&hold, l->sending->lsn + 1);
 		if (l != NULL && l->is_streaming)

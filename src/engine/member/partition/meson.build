@@ -13,6 +13,7 @@ layer_sources += files(
   'follower.c',
   'intent_prefetch.c',
   'journal_gap.c',
+  'kept_snapshot.c',
   'keyword_sweep.c',
   'maintenance.c',
   'member_partition.c',

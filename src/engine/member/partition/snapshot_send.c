@@ -11,8 +11,8 @@
  *
  * A new member has the packs left out. It requests them with a second TAKE while it receives entries (fill.h).
  *
- * If the connection breaks the checkpoint stays open for KEPT_MS: sending can go on from there, even where it was
- * removed meanwhile. What cannot be read is logged and ends the connection; the receiver comes again, and is made to
+ * If the connection breaks the checkpoint stays open (kept_snapshot.h), so that sending can go on from there.
+ * What cannot be read is logged and ends the connection; the receiver comes again, and is made to
  * wait for RETRY_MS. A receiver that stores nothing for STALL_MS is given up.
  *
  * A snapshot replaces the receiver's data, which may have the only good copy of a message. So nothing is offered while
@@ -31,6 +31,7 @@
 #include "file.h"
 #include "format_level.h"
 #include "json.h"
+#include "kept_snapshot.h"
 #include "link.h"
 #include "log.h"
 #include "maintenance.h"
@@ -41,7 +42,6 @@
 #include "store_copy.h"
 #include "writer.h"
 
-#define KEPT_MS 600000
 #define RETRY_MS 3000
 #define STALL_MS 60000
 #define FILL_MAX_LAG 1024 /* entries */
@@ -54,13 +54,9 @@
 enum send_job { JOB_NONE, JOB_OPEN, JOB_BEGIN, JOB_FILL, JOB_PIECE, JOB_BODIES, JOB_PACK };
 
 struct snapshot_sender {
-	/* For each member. */
-	struct kept {
-		struct store_source *source; /* of a snapshot that was broken off; NULL: none */
-		lsn_t lsn;                   /* of that snapshot, even while a job still has its source; 0: none */
-		uint64_t until_ms;
-		uint64_t not_before_ms; /* the next offer, after a failure */
-	} kept[REPLICA_MEMBERS_MAX];
+	struct kept_snapshot kept[REPLICA_MEMBERS_MAX];
+	uint64_t not_before_ms[REPLICA_MEMBERS_MAX]; /* the next offer, after a failure */
+
 	unsigned jobs;  /* under way */
 	uint64_t bytes; /* sent since the start */
 };
@@ -127,24 +123,10 @@ static bool may_keep(const struct snapshot_sending *s)
 	return !w->is_closed && replica_role(w->core) == REPLICA_MASTER;
 }
 
-static void keep_journal(const struct snapshot_sending *s)
-{
-	struct kept *kept = &s->partition->sender->kept[s->peer];
-
-	kept->lsn = s->lsn;
-	kept->until_ms = clock_mono_ms() + KEPT_MS;
-}
-
 static void free_sending(struct snapshot_sending *s)
 {
-	struct kept *kept = &s->partition->sender->kept[s->peer];
-
-	if (s->is_accepted && may_keep(s)) {
-		keep_journal(s);
-		store_source_close(&kept->source);
-		kept->source = s->src;
-		s->src = NULL;
-	}
+	if (s->is_accepted && may_keep(s))
+		kept_snapshot_store(&s->partition->sender->kept[s->peer], s->lsn, &s->src);
 	store_source_close(&s->src);
 	pack_source_close(&s->packs);
 	buffer_fini(&s->staged);
@@ -164,13 +146,12 @@ void snapshot_send_end(struct link *l)
 	if (s->job == JOB_NONE)
 		free_sending(s);
 	else if (s->is_accepted && may_keep(s))
-		keep_journal(s);
+		kept_snapshot_hold(&s->partition->sender->kept[s->peer], s->lsn);
 }
 
 void snapshot_send_forget_kept(struct member_partition *p, size_t peer)
 {
-	store_source_close(&p->sender->kept[peer].source);
-	p->sender->kept[peer].lsn = 0;
+	kept_snapshot_forget(&p->sender->kept[peer]);
 }
 
 bool snapshot_send_is_idle(const struct member_partition *p)
@@ -416,7 +397,7 @@ static void job_failed(struct snapshot_sending *s)
 	} else {
 		log_event(LOG_ERROR, "driver.copy.unreadable", LOG_STR("member", w->peers[s->peer].name),
 		          LOG_FAULT(&s->why));
-		p->sender->kept[s->peer].not_before_ms = clock_mono_ms() + RETRY_MS;
+		p->sender->not_before_ms[s->peer] = clock_mono_ms() + RETRY_MS;
 		link_drop(s->link, NULL);
 	}
 }
@@ -552,7 +533,7 @@ static struct snapshot_sending *new_sending(struct link *l)
 	s->link = l;
 	s->peer = l->peer;
 	s->said_ms = s->heard_ms = clock_mono_ms();
-	s->not_before_ms = s->partition->sender->kept[l->peer].not_before_ms;
+	s->not_before_ms = s->partition->sender->not_before_ms[l->peer];
 	l->sending = s;
 	return s;
 }
@@ -589,17 +570,12 @@ static void begin_sending(struct snapshot_sending *s, const struct peer_message 
 {
 	struct member_partition *p = s->partition;
 	struct writer *w = p->writer;
-	struct kept *kept = &p->sender->kept[s->peer];
 
 	if (!s->is_offered || s->is_accepted || s->job != JOB_NONE) {
 		link_drop(s->link, "it takes a copy that was not offered");
 		return;
 	}
-	if (kept->source != NULL && store_source_lsn(kept->source) == msg->copy.lsn) {
-		store_source_close(&s->src);
-		s->src = kept->source;
-		kept->source = NULL;
-	}
+	kept_snapshot_resume(&p->sender->kept[s->peer], msg->copy.lsn, &s->src);
 	s->wanted = msg->copy.lsn;
 	if (s->wanted < s->lsn)
 		s->lsn = s->wanted;
@@ -661,10 +637,8 @@ void snapshot_send_tick(struct member_partition *p)
 
 	for (size_t i = 0; i < w->count; i++) {
 		const struct link *l = w->peers[i].link;
-		const struct kept *kept = &p->sender->kept[i];
 
-		if (kept->lsn != 0 && now >= kept->until_ms)
-			snapshot_send_forget_kept(p, i);
+		kept_snapshot_expire(&p->sender->kept[i], now);
 		if (l != NULL && l->sending != NULL)
 			sending_tick(l->sending, now);
 	}

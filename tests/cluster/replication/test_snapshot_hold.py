@@ -1,4 +1,6 @@
 """The master keeps the journal that follows an interrupted snapshot, also while one of its own reads is slow."""
+import time
+
 import pytest
 
 import schedule
@@ -22,6 +24,17 @@ def invite_compaction(s):
         last_entry = s.status(s.first)["lsn"]
         fill(s, 12)
         wait_for(lambda after=last_entry: s.status(s.first)["checkpoint"] > after, "a checkpoint is made")
+
+
+def begin_snapshot(s):
+    """The fake member's connection, and the LSN of its checkpoint, which is no longer the newest."""
+    s.begin()
+    fill(s, 40)
+    peer, lsn, _ = offered(s)
+    peer.say(sync.TAKE, rest=sync.copy(lsn, 0, 1))
+    peer.hear(sync.PIECE)
+    invite_compaction(s)
+    return peer, lsn
 
 
 def disconnect_during_read(s, peer, lsn):
@@ -56,14 +69,20 @@ def disconnect_while_resuming(s, peer, lsn):
 def test_the_journal_is_kept_without_a_gap(interrupt):
     with Server(2, COMPACTS_AT_ONCE) as s:
         master, replica = s.members.values()
-        s.begin()
-        fill(s, 40)
-        peer, lsn, _ = offered(s)
-        peer.say(sync.TAKE, rest=sync.copy(lsn, 0, 1))
-        peer.hear(sync.PIECE)
-        invite_compaction(s)
+        peer, lsn = begin_snapshot(s)
         interrupt(s, peer, lsn)
         assert s.status(master)["journal_first"] <= lsn + 1
         replica.start()
         s.wait_in_sync(2)
         wait_for(lambda: s.status(master)["journal_first"] > lsn + 1, "the journal is released")
+
+
+@pytest.mark.slow
+def test_the_journal_is_released_ten_minutes_after_a_member_has_left():
+    schedule.extend(700)
+    with Server(2, COMPACTS_AT_ONCE) as s:
+        peer, lsn = begin_snapshot(s)
+        left = time.monotonic()
+        disconnect_while_resuming(s, peer, lsn)
+        wait_for(lambda: s.status(s.first)["journal_first"] > lsn + 1, "the journal is released", 660, pause=5)
+        assert time.monotonic() - left >= 600

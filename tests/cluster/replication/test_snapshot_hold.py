@@ -77,7 +77,6 @@ def test_the_journal_is_kept_without_a_gap(interrupt):
         wait_for(lambda: s.status(master)["journal_first"] > lsn + 1, "the journal is released")
 
 
-@pytest.mark.slow
 def test_the_journal_is_released_ten_minutes_after_a_member_has_left():
     schedule.extend(700)
     with Server(2, COMPACTS_AT_ONCE) as s:

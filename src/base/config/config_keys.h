@@ -35,6 +35,12 @@ enum config_rule {
 	KEY_SERVER = 1 << 13,      /* addresses, which must not contain a user or password */
 	KEY_STORED_NAME = 1 << 14, /* mail is stored under it, so removing anything causes a warning */
 
+	/* Its scope. With neither, it is the site: all daemons that use the key must agree. */
+	KEY_OF_SERVER = 1 << 15, /* the members of one server must agree */
+	KEY_OF_DAEMON = 1 << 16, /* each daemon may have its own value */
+
+	KEY_COPIED_FILE = 1 << 17, /* it names a file, which `roost config set` copies to all hosts */
+
 	KEY_PASSWORD = KEY_SECRET | KEY_VERBATIM,
 };
 

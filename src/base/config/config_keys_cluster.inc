@@ -199,7 +199,7 @@
 	  "Value of the Authorization header for the collector" },
 	{ "otlp_events", "MBF", CONFIG_STRING, "*", 0, 0, NULL, KEY_RELOAD | KEY_WORD_LIST,
 	  "Events for the collector, written as in webhook_events" },
-	{ "events_ca_file", "MBF", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RELOAD | KEY_HOST_FILE,
+	{ "events_ca_file", "MBF", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RELOAD | KEY_HOST_FILE | KEY_COPIED_FILE,
 	  "CAs for the certificates of webhook, collector and alert_ping_url, PEM; empty: the system's" },
 	{ "events_timeout_ms", "MBF", CONFIG_NUMBER, "10000", 10, 600000, NULL, KEY_RELOAD,
 	  "Milliseconds that a receiver of events has for one request" },

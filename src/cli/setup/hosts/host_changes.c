@@ -1,76 +1,18 @@
-/* host_changes.c - the steps of the commands of `roost host`.
- *
- * A step reads the current plan, decides the next change from it and from the cluster's state, and waits until the
- * hosts have applied it. A command keeps nothing between its steps, so a repeated one continues where it has stopped.
- */
+/* host_changes.c - the steps (plan_steps.h) of the commands of `roost host`. */
 #include <stdio.h>
 #include <string.h>
 
 #include "clock.h"
 #include "cluster.h"
+#include "plan_steps.h"
 #include "setup_apply.h"
 #include "site_hosts.h"
-
-#define MAX_HOST_STEPS 8
-
-enum step_result {
-	STEP_FAILED,
-	STEP_DONE,       /* nothing is left to apply */
-	STEP_APPLY,      /* apply the plan, and decide again */
-	STEP_APPLY_LAST, /* apply it, and end */
-};
 
 struct host_request {
 	const char *const *names;
 	const char *new_name;
 	bool is_arbiter, begins;
 };
-
-typedef enum step_result host_step_fn(struct setup *s, const struct host_request *r, struct fault *why);
-
-static enum step_result step_if(bool ok, enum step_result result)
-{
-	return ok ? result : STEP_FAILED;
-}
-
-/* A change that was not published is undone, so that it neither blocks this host nor surprises the next operator. */
-static enum step_result run_step(struct setup *s, host_step_fn *fn, const struct host_request *r, struct fault *why)
-{
-	enum step_result result;
-	json_t *before, *after;
-	uint64_t serial;
-
-	if (!setup_open(s, why) || !setup_plan_read(s, why) || !site_check_exists(s, why) ||
-	    (before = plan_files_read(s, why)) == NULL)
-		return STEP_FAILED;
-	serial = plan_serial(s);
-	if (s->revision != NULL && plan_files_find_edit(json_object_get(s->revision, "files"), before) != NULL) {
-		(void)printf("%s has changes that were not published; applying them first\n", s->dir);
-		s->awaits_nothing = s->lacks_directory;
-		result = STEP_APPLY;
-	} else {
-		result = fn(s, r, why);
-	}
-	if (result > STEP_DONE && !(setup_plan_settle(s, why) && site_apply(s, why)))
-		result = STEP_FAILED;
-	if (result == STEP_FAILED && plan_serial(s) == serial && (after = plan_files_read(s, NULL)) != NULL)
-		(void)plan_files_merge(s, after, before, &(const char *){ NULL }, NULL);
-	return result;
-}
-
-static bool run_steps(const struct setup *options, host_step_fn *fn, const struct host_request *r, struct fault *why)
-{
-	for (int i = 0; i < MAX_HOST_STEPS; i++) {
-		struct setup s = *options;
-		const enum step_result result = run_step(&s, fn, r, why);
-
-		setup_close(&s);
-		if (result != STEP_APPLY)
-			return result != STEP_FAILED;
-	}
-	return fault_set(why, FAULT_TRANSIENT,
-	                 "the hosts keep changing; see `roost host list`, and repeat this command");
-}
 
 /* Questions about the hosts. */
 
@@ -271,7 +213,7 @@ static enum step_result step_without(struct setup *s, const char *lost, struct f
 	return STEP_DONE;
 }
 
-static enum step_result step_alone(struct setup *s, const struct host_request *r, struct fault *why)
+static enum step_result step_alone(struct setup *s, const void *request, struct fault *why)
 {
 	const char *own = find_this_machine(s, why), *partner;
 	enum step_result result;
@@ -298,7 +240,7 @@ static enum step_result step_alone(struct setup *s, const struct host_request *r
 
 bool hosts_continue_alone(const struct setup *options, struct fault *why)
 {
-	return run_steps(options, step_alone, &(struct host_request){ 0 }, why);
+	return plan_steps_run(options, step_alone, &(struct host_request){ 0 }, why);
 }
 
 /* Maintenance. */
@@ -341,8 +283,9 @@ static bool await_members_in_sync(struct setup *s, const char *host, struct faul
 	return true;
 }
 
-static enum step_result step_maintenance(struct setup *s, const struct host_request *r, struct fault *why)
+static enum step_result step_maintenance(struct setup *s, const void *request, struct fault *why)
 {
+	const struct host_request *r = request;
 	const char *host = find_planned_host(s, r->names[0], why);
 
 	if (host == NULL)
@@ -376,7 +319,8 @@ static enum step_result step_maintenance(struct setup *s, const struct host_requ
 
 bool hosts_set_maintenance(const struct setup *options, const char *name, bool begins, struct fault *why)
 {
-	return run_steps(options, step_maintenance, &(struct host_request){ .names = &name, .begins = begins }, why);
+	return plan_steps_run(options, step_maintenance, &(struct host_request){ .names = &name, .begins = begins },
+	                      why);
 }
 
 /* Replacing and removing. */
@@ -428,8 +372,9 @@ static enum step_result step_to_let_go(struct setup *s, const char *host, struct
 	               STEP_APPLY);
 }
 
-static enum step_result step_replace(struct setup *s, const struct host_request *r, struct fault *why)
+static enum step_result step_replace(struct setup *s, const void *request, struct fault *why)
 {
+	const struct host_request *r = request;
 	const char *old = setup_plan_host(s, bytes_of(r->names[0]), why);
 	const char *new = old != NULL && r->new_name != NULL ? setup_plan_host(s, bytes_of(r->new_name), why) : old;
 	enum step_result result;
@@ -462,7 +407,7 @@ static enum step_result step_replace(struct setup *s, const struct host_request 
 
 bool hosts_replace(const struct setup *options, const char *old, const char *new, struct fault *why)
 {
-	return run_steps(options, step_replace, &(struct host_request){ .names = &old, .new_name = new }, why);
+	return plan_steps_run(options, step_replace, &(struct host_request){ .names = &old, .new_name = new }, why);
 }
 
 struct leftover_search {
@@ -539,8 +484,9 @@ static enum step_result step_to_single_directory(struct setup *s, const char *le
 	               STEP_APPLY);
 }
 
-static enum step_result step_remove(struct setup *s, const struct host_request *r, struct fault *why)
+static enum step_result step_remove(struct setup *s, const void *request, struct fault *why)
 {
+	const struct host_request *r = request;
 	const char *host = setup_plan_host(s, bytes_of(r->names[0]), why);
 	enum step_result result;
 
@@ -573,13 +519,15 @@ static enum step_result step_remove(struct setup *s, const struct host_request *
 
 bool hosts_remove(const struct setup *options, const char *name, struct fault *why)
 {
-	return run_steps(options, step_remove, &(struct host_request){ .names = &name }, why);
+	return plan_steps_run(options, step_remove, &(struct host_request){ .names = &name }, why);
 }
 
 /* Adding and renaming. */
 
-static enum step_result step_add(struct setup *s, const struct host_request *r, struct fault *why)
+static enum step_result step_add(struct setup *s, const void *request, struct fault *why)
 {
+	const struct host_request *r = request;
+
 	for (const char *const *name = r->names; *name != NULL; name++) {
 		const char *host = setup_plan_host(s, bytes_of(*name), why);
 
@@ -593,7 +541,8 @@ static enum step_result step_add(struct setup *s, const struct host_request *r, 
 
 bool hosts_add(const struct setup *options, const char *const *names, bool is_arbiter, struct fault *why)
 {
-	return run_steps(options, step_add, &(struct host_request){ .names = names, .is_arbiter = is_arbiter }, why);
+	return plan_steps_run(options, step_add, &(struct host_request){ .names = names, .is_arbiter = is_arbiter },
+	                      why);
 }
 
 static bool rename_this_machine(struct setup *s, const char *own, const char *new, struct fault *why)
@@ -610,8 +559,9 @@ static bool rename_this_machine(struct setup *s, const char *own, const char *ne
 	return host_edit_replace(s, own, new, true, why);
 }
 
-static enum step_result step_rename(struct setup *s, const struct host_request *r, struct fault *why)
+static enum step_result step_rename(struct setup *s, const void *request, struct fault *why)
 {
+	const struct host_request *r = request;
 	const char *own = find_this_machine(s, why);
 	const char *new = own != NULL ? setup_plan_host(s, bytes_of(r->new_name), why) : NULL;
 
@@ -621,5 +571,5 @@ static enum step_result step_rename(struct setup *s, const struct host_request *
 
 bool hosts_rename(const struct setup *options, const char *new, struct fault *why)
 {
-	return run_steps(options, step_rename, &(struct host_request){ .new_name = new }, why);
+	return plan_steps_run(options, step_rename, &(struct host_request){ .new_name = new }, why);
 }

@@ -9,4 +9,5 @@ layer_sources += files(
   'plan_directory.c',
   'plan_files.c',
   'plan_revisions.c',
+  'plan_steps.c',
 )

@@ -35,22 +35,28 @@ enum config_rule {
 	KEY_SERVER = 1 << 13,      /* addresses, which must not contain a user or password */
 	KEY_STORED_NAME = 1 << 14, /* mail is stored under it, so removing anything causes a warning */
 
-	/* Its scope. With neither, it is the site: all daemons that use the key must agree. */
+	/* Its scope. With neither, it is the site: all daemons of one role that use the key must agree. */
 	KEY_OF_SERVER = 1 << 15, /* the members of one server must agree */
 	KEY_OF_DAEMON = 1 << 16, /* each daemon may have its own value */
 
 	KEY_COPIED_FILE = 1 << 17, /* it names a file, which `roost config set` copies to all hosts */
 
+	/* How the daemons' values are compared. */
+	KEY_ACROSS_ROLES = 1 << 18, /* daemons of different roles must agree as well */
+	KEY_OWN_CHECK = 1 << 19,    /* another check reports a difference, and does more than compare */
+	KEY_FINDS_USERS = 1 << 20,  /* frontends that disagree about it defer unknown recipients */
+	KEY_SECRET_URL = 1 << 21,   /* a URL that may contain a token; as of a secret, only its presence is compared */
+
 	KEY_PASSWORD = KEY_SECRET | KEY_VERBATIM,
 };
 
-/* A further rule: the default is at most the host's memory divided by DIVISOR, which is below 1024. */
-#define KEY_MEMORY_SHARE(divisor) ((divisor) << 20)
-#define KEY_MEMORY_DIVISOR(rules) ((rules) >> 20)
+/* A further rule: the default is at most the host's memory divided by DIVISOR, which is at most 128. */
+#define KEY_MEMORY_SHARE(divisor) ((unsigned)(divisor) << 24)
+#define KEY_MEMORY_DIVISOR(rules) ((rules) >> 24)
 
 struct config_key {
 	const char *name;    /* a trailing '-' makes it a family: "partition-" takes partition-NAME */
-	const char *used_by; /* for the manual: letters of M mupdate server, B backend, F frontend, T tools */
+	const char *used_by; /* letters of M mupdate server, B backend, F frontend, T tools */
 	enum config_type type;
 	const char *preset; /* default, as it would be written; NULL: none (empty) */
 	uint64_t min, max;

@@ -22,6 +22,8 @@ def look_up(address, name, key):
 
 class RelayingSession(mta.SmtpSession):
     def answer(self, line):
+        if line.startswith("EHLO"):
+            return f"250-mock\r\n250-SIZE {self.server.size_limit}\r\n250 DSN"
         if line.startswith("RCPT") and not look_up(self.server.socketmap, "recipients", line[9:-1]).startswith("OK"):
             return "550 5.1.1 user unknown"
         return super().answer(line)
@@ -33,6 +35,7 @@ class Relay(mta.Smtp):
     def __init__(self, socketmap, filter):
         super().__init__(session=RelayingSession)
         self.socketmap, self.filter, self.lmtp = socketmap, filter, None
+        self.size_limit = 1000000
         self.is_stuck, self.queue, self.replies = False, [], []
 
     def accept(self, mail):

@@ -72,6 +72,10 @@ extern const struct config_key config_keys[];
 /* Roost's key NAME, or NULL. */
 const struct config_key *config_key_of(struct bytes name);
 
+/* False: TEXT is no number within the range of KEY, or no switch. */
+bool config_parse_number(struct bytes text, const struct config_key *key, uint64_t *v_r);
+bool config_parse_switch(struct bytes text, bool *v_r);
+
 /* Whether KEY has any of RULES. False if KEY is NULL. */
 static inline bool config_key_has(const struct config_key *key, unsigned rules)
 {

@@ -13,10 +13,10 @@
 	  "Directory of the partition NAME, with its journal and index; the first such line must stay the first" },
 	{ "placement-", "B", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RELOAD | KEY_HASH_SIGNS | KEY_OF_SERVER,
 	  "New users and shared trees that go to the partition NAME: internal names with * ? [a-m], such as user.a*" },
-	{ "writers", "B", CONFIG_NUMBER, "1", 1, 32, NULL, KEY_RESTART | KEY_OF_SERVER,
+	{ "writers", "B", CONFIG_NUMBER, "1", 1, 32, NULL, KEY_RESTART | KEY_OF_SERVER | KEY_OWN_CHECK,
 	  "Number of partitions on the disk of the first one, over which its new users are spread; the same on all members" },
 	{ "differing_keys", "MBF", CONFIG_WORDS, NULL, 0, 0, NULL, KEY_RELOAD | KEY_OF_DAEMON,
-	  "Keys in which this daemon differs from the others on purpose, so that the status does not compare them" },
+	  "Keys in which this daemon differs from the others on purpose, so that the status does not [compare](status.md#settings-that-differ) them" },
 
 	/* Listening addresses */
 	{ "mupdate_listen", "M", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RESTART | KEY_WORD_LIST | KEY_OF_DAEMON,
@@ -84,7 +84,7 @@
 	  "How long a balancer may take for that header" },
 	{ "proxy_protocol_tls", "BF", CONFIG_SWITCH, "no", 0, 0, NULL, KEY_RELOAD | KEY_OF_DAEMON,
 	  "A connection counts as encrypted if that header reports that the client uses TLS with the balancer" },
-	{ "trusted_proxies", "F", CONFIG_WORDS, NULL, 0, 0, NULL, KEY_RELOAD | KEY_OF_DAEMON,
+	{ "trusted_proxies", "BF", CONFIG_WORDS, NULL, 0, 0, NULL, KEY_RELOAD | KEY_OF_DAEMON,
 	  "Addresses or networks of reverse proxies and webmail, which are believed about their clients: X-Forwarded-For and X-Forwarded-Proto in HTTP, x-originating-ip in IMAP's ID" },
 	{ "listen_wait_s", "MBF", CONFIG_NUMBER, "30", 0, 3600, NULL, KEY_RESTART | KEY_OF_DAEMON,
 	  "Seconds that a starting daemon waits for this host to have these addresses, and for their names to resolve" },

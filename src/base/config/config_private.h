@@ -28,8 +28,6 @@ bool config_key_is_family(const struct config_key *key);
 struct bytes config_nearest_key(struct bytes name, size_t *edits_r);
 /* Whether TEXT fits one of PATTERNS, which have the wildcards * and ? and are separated by "|". */
 bool config_name_fits(struct bytes patterns, const char *text);
-bool config_parse_number(struct bytes text, const struct config_key *key, uint64_t *v_r);
-bool config_parse_switch(struct bytes text, bool *v_r);
 bool config_check_value(const struct config_key *key, struct bytes value, struct fault *why);
 
 /* config_judge.c. Give each line its verdict. Those that stay settings have valid values and different keys. */

@@ -325,6 +325,27 @@ bool roster_frontend_is_up(struct roster *r, struct bytes name, struct services 
 	return is_up;
 }
 
+bool roster_frontend_may_return(struct roster *r, struct bytes name, uint64_t limit_ms)
+{
+	const uint64_t now_ms = clock_mono_ms();
+	const struct roster_daemon *d;
+	struct buffer key = { 0 };
+	bool may;
+
+	buffer_addf(&key, "/%.*s", BYTES_FMT(name));
+	(void)pthread_mutex_lock(&r->lock);
+	d = map_get(&r->daemons, buffer_bytes(&key));
+	if (d == NULL)
+		may = r->joining != NULL;
+	else if (!is_kept(r, d->is_named))
+		may = false;
+	else
+		may = d->is_up || now_ms - d->lost_ms < limit_ms;
+	(void)pthread_mutex_unlock(&r->lock);
+	buffer_fini(&key);
+	return may;
+}
+
 bool roster_awaits_other_server(struct roster *r, struct bytes server)
 {
 	bool awaits;

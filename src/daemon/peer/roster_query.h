@@ -8,6 +8,8 @@
 bool roster_may_have(struct roster *r, struct bytes daemon);
 /* Whether the frontend NAME was up when the mupdate server last reported on it. Then *AT_R has its addresses. */
 bool roster_frontend_is_up(struct roster *r, struct bytes name, struct services *at_r);
+/* False only if the frontend NAME is certainly removed, or has been down for LIMIT_MS. */
+bool roster_frontend_may_return(struct roster *r, struct bytes name, uint64_t limit_ms);
 /* Whether a server other than SERVER has yet to report its mailboxes to the directory. */
 bool roster_awaits_other_server(struct roster *r, struct bytes server);
 /* Whether no known server's name sorts before SERVER. */

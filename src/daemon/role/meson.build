@@ -30,4 +30,4 @@ layer_sources += files(
   'traffic.c',
   'watchdog.c',
 )
-layer_dirs = ['admin_port']
+layer_dirs = ['admin_port', 'settings']

@@ -13,6 +13,7 @@
 #include "network_list.h"
 #include "role.h"
 #include "separation.h"
+#include "setting_digests.h"
 #include "trusted_proxies.h"
 #include "words.h"
 
@@ -101,10 +102,9 @@ static void examine_with(config_check_fn *const *checks, const struct config *c,
 
 void role_examine(const struct role_class *class, const struct config *c, struct fault_list *to)
 {
-	static config_check_fn *const of_all[] = { check_certificate,         check_advertised,
-		                                   login_service_check,       events_check_config,
-		                                   alerts_check_config,       network_lists_check,
-		                                   backup_agent_check_config, NULL };
+	static config_check_fn *const of_all[] = { check_certificate,         check_advertised,     login_service_check,
+		                                   events_check_config,       alerts_check_config,  network_lists_check,
+		                                   backup_agent_check_config, differing_keys_check, NULL };
 	static config_check_fn *const for_people[] = { check_own_oauth, balancers_check, trusted_proxies_check, NULL };
 	static const struct role_service inner[] = { { .key = "admin_listen" },
 		                                     { .key = "sync_listen" },

@@ -27,6 +27,7 @@
 #include "role_crashes.h"
 #include "role_naming.h"
 #include "role_private.h"
+#include "role_settings.h"
 #include "role_site_hosts.h"
 #include "runner.h"
 #include "sandbox.h"
@@ -177,6 +178,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 	full_ports_json(r, to);
 	login_service_refresh(r->login_service);
 	reload_state_json(to);
+	role_settings_json(r, to);
 	registry_json(to);
 	if (registry_sync_is_ahead())
 		json_key_bool(to, "registry_ahead", true);

@@ -8,6 +8,7 @@
 #include "role_naming.h"
 #include "role_private.h"
 #include "role_sealing.h"
+#include "role_settings.h"
 #include "runner.h"
 #include "sent_counts.h"
 #include "separation.h"
@@ -18,6 +19,7 @@ extern struct runner_job recheck_requests_job;
 
 struct runner_job *const role_jobs[] = {
 	&naming_job,           /* publishes and compares the naming rules */
+	&settings_job,         /* computes the digests of the settings */
 	&forgetting_job,       /* answers the directory's rounds of forgetting */
 	&audit_job,            /* writes events to the audit log */
 	&backup_agent_job,     /* schedules, starts and records backups */

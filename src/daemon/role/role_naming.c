@@ -6,6 +6,7 @@
 #include "backend_wall.h"
 #include "json.h"
 #include "log.h"
+#include "lookup_rules.h"
 #include "naming.h"
 #include "registry.h"
 #include "roster_query.h"
@@ -87,6 +88,8 @@ static bool has_published_reloadable_keys(struct registry_txn *t)
 	const struct config *config = naming.role->config;
 	const json_t *own = registry_peek(t, NAMING_RECORDS, buffer_bytes(&naming.name));
 
+	if (naming.role->class->kind == ROSTER_FRONTEND && !lookup_rules_are_in(own, config))
+		return false;
 	return json_get_flag(own, NAMING_STRICT) == strict_accounts(config) &&
 	       json_get_flag(own, NAMING_ADMINS_MAIL_PRIVATE) == keeps_admins_mail_private(naming.role);
 }
@@ -100,6 +103,8 @@ static bool publish_rules(void *arg, struct registry_txn *t, struct fault *why)
 	if (naming_differs(own, config, NULL))
 		registry_set_flag(own, NAMING_CONFIRMED, false);
 	naming_write(own, config);
+	if (naming.role->class->kind == ROSTER_FRONTEND)
+		lookup_rules_write(own, config);
 	registry_set_text(own, NAMING_ORPHAN, naming_find_orphan(t, own));
 	registry_set_flag(own, NAMING_KNOWS_GROUPS_AND_DOMAINS, true);
 	registry_set_flag(own, NAMING_KNOWS_ACCESS_RULES, true);
@@ -163,6 +168,8 @@ static void check_naming(struct runner_job *job)
 	else if (!role_is_separated(naming.role)) /* otherwise its login process publishes the rules */
 		needs_update = !naming.is_published || should_adopt(t) || !has_published_reloadable_keys(t) ||
 		               should_switch_strictness(t);
+	if (naming.role->class->kind == ROSTER_FRONTEND)
+		lookup_rules_refresh(naming.role, t);
 	naming.is_unconfirmed = naming.is_published && awaits_confirmation(t);
 	is_settled = naming.role->class->kind == ROSTER_MUPDATE ||
 	             (!needs_update && agrees_with_site(naming_of_site(t)));

@@ -2,6 +2,7 @@
 #include "fe_address.h"
 
 #include "alias_edit.h"
+#include "lookup_rules.h"
 #include "naming.h"
 #include "registry.h"
 #include "user_name.h"
@@ -18,6 +19,16 @@ static enum fe_address_result unknown_if_certain(struct fe_lookup *l, struct reg
 	if (registry_certainty(t, REGISTRY_TO_REFUSE, false) == NOT_KNOWN_YET)
 		return fe_address_defer(l, "the addresses are not known here yet, try again later");
 	return FE_ADDRESS_UNKNOWN;
+}
+
+/* Another frontend may know the address, so it must neither bounce nor go to a catch-all. */
+static enum fe_address_result unknown_if_agreed(struct fe_lookup *l, struct registry_txn *t,
+                                                enum lookup_subject subject)
+{
+	if (!lookup_rules_differ(l->fe->role, t, subject))
+		return FE_ADDRESS_UNKNOWN;
+	l->is_disputed = true;
+	return fe_address_defer(l, "the frontends disagree on how they find users; see roost status");
 }
 
 /* The source's own message may name hosts and queries, so it is not passed on to the sender. */
@@ -54,6 +65,8 @@ static enum fe_address_result find_domain(struct fe_lookup *l, struct registry_t
 	if (domain.n > 0 && bytes_equal_nocase(domain, json_get_bytes(naming_of_site(t), "defaultdomain")))
 		return fe_address_defer(l, NAMING_DEFERRAL_TEXT);
 	result = result_of_source(l, sources_ask(&l->asker, SOURCE_DOMAIN, domain, &answer, &l->why));
+	if (result == FE_ADDRESS_UNKNOWN)
+		result = unknown_if_agreed(l, t, LOOKUP_OF_DOMAINS);
 	if (result != FE_ADDRESS_UNKNOWN)
 		return result;
 	return awaits_restore(l, t) ? fe_address_defer(l, "the domains are not known here yet, try again later")
@@ -148,6 +161,8 @@ static enum fe_address_result find_catch_all(struct fe_lookup *l, struct registr
 	const struct bytes name = bytes_from(key, bytes_rfind(key, '@'));
 	bool is_refused;
 
+	if (unknown_if_agreed(l, t, LOOKUP_OF_USERS) == FE_ADDRESS_DEFERRED)
+		return FE_ADDRESS_DEFERRED;
 	if (name.n == 0 || name.n == key.n)
 		return FE_ADDRESS_UNKNOWN;
 	l->is_catch_all = true;
@@ -216,7 +231,7 @@ static enum fe_address_result resolve_without_alias(struct fe_lookup *l, struct 
 	if (place == LOCATIONS_UNKNOWN)
 		return fe_address_defer(l, "that mailbox is not known now, try again later");
 	if (account != NULL)
-		return FE_ADDRESS_UNKNOWN;
+		return unknown_if_agreed(l, t, LOOKUP_OF_USERS);
 	if (bytes_equal_str(address_split(key).local, "abuse") || bytes_equal_str(address_split(key).local, "root"))
 		return pass_to_postmaster(l, t, key, depth);
 	return bytes_equal_str(address_split(key).local, "postmaster") ? find_postmaster(l, t, key, depth)
@@ -276,7 +291,7 @@ static void forget_results(struct fe_lookup *l)
 	arena_fini(&l->arena);
 	l->targets = (struct address_targets){ .arena = &l->arena };
 	l->is_catch_all = l->is_local_only = l->is_direct = l->has_owner = l->has_alias = false;
-	l->is_passed_to_postmaster = l->lacks_inbox = false;
+	l->is_passed_to_postmaster = l->lacks_inbox = l->is_disputed = false;
 }
 
 /* ADDRESS without ADDRESS_LOCAL_ONLY. */
@@ -332,6 +347,8 @@ enum fe_address_result fe_address_resolve(struct fe_lookup *l, struct bytes addr
 	l->address = unmarked_address(l, address);
 	t = registry_read();
 	result = resolve_address(l, t, l->address, 1);
+	if (result == FE_ADDRESS_UNKNOWN)
+		result = unknown_if_agreed(l, t, LOOKUP_OF_USERS);
 	if (result != FE_ADDRESS_WAITS && registry_has_failed(t, NULL))
 		result = unknown_if_certain(l, t);
 	registry_end(&t);

@@ -28,9 +28,10 @@ struct fe_lookup {
 	bool is_catch_all;              /* the targets get the mail, but the address is not theirs */
 	bool is_passed_to_postmaster;   /* the address is an undefined abuse@ or root@ */
 	bool is_local_only;
-	bool has_alias; /* one of the registry's aliases was followed */
-	bool has_owner; /* the address is that of the first target, a user who also forwards to the others */
-	bool is_direct; /* the address is that of the only target */
+	bool has_alias;   /* one of the registry's aliases was followed */
+	bool has_owner;   /* the address is that of the first target, a user who also forwards to the others */
+	bool is_direct;   /* the address is that of the only target */
+	bool is_disputed; /* the address is deferred only because another frontend might know it */
 	struct fault why;
 
 	/* Private. */

@@ -91,6 +91,9 @@ static uint64_t pause_after_round(const struct mail_path *p, const struct path_r
 
 	for (size_t i = 0; i < r->count; i++)
 		worst = MAX(worst, r->parts[i].state);
+	/* Postfix may be the next to get the new limit. */
+	if (path_size_is_mismatched(p, r))
+		worst = MAX(worst, PATH_UNKNOWN);
 	*retry_ms = worst == PATH_PASSED ? 0 : MAX(PATH_MIN_RETRY_MS, MIN(2 * *retry_ms, PATH_MAX_RETRY_MS));
 	if (worst == PATH_PASSED || (worst == PATH_FAILED && r->has_lost_probe))
 		return path_interval_ms(p);

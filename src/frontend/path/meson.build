@@ -7,4 +7,5 @@ layer_sources += files(
   'path_report.c',
   'path_round.c',
   'path_signature.c',
+  'path_size.c',
 )

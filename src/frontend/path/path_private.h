@@ -33,6 +33,7 @@ struct path_round {
 	size_t count;
 	uint64_t began_ms;
 	int64_t list_changed_us; /* the modification time of mail_programs_file */
+	uint64_t mta_size_limit; /* the largest that a port of Postfix offers; 0: unknown; UINT64_MAX: no limit */
 	bool has_lost_probe;     /* Postfix has accepted a probe, and has not delivered it */
 };
 
@@ -89,6 +90,7 @@ struct path_check {
 	const char *address, *unit;
 	char why[PATH_WHY_SIZE]; /* empty: the program has answered */
 	bool is_listening;       /* although it has failed: it accepts connections */
+	uint64_t size_limit;     /* as `mta_size_limit` of a round */
 	struct path_probe probe; /* if the program has a way */
 };
 
@@ -107,6 +109,15 @@ const struct path_program *path_program_find(struct bytes name);
 /* path_probe.c: send PROBE over SMTP, which has been greeted, and wait for its return and for the masters. */
 void path_probe_send(struct mail_path *p, struct client_stream *smtp, struct path_probe *probe);
 void path_probe_fini(struct path_probe *probe);
+
+/* path_size.c: the size of the messages that Postfix accepts. */
+
+/* LINE is one of the replies to the greeting. */
+void path_size_note_line(struct path_check *c, struct bytes line);
+/* Whether Postfix accepts messages that Roost would bounce. R may be NULL. */
+bool path_size_is_mismatched(const struct mail_path *p, const struct path_round *r);
+/* If so, append "size_mismatch" to a JSON object. With the lock held. */
+void path_size_json(const struct mail_path *p, struct buffer *to);
 
 /* path_signature.c: whether MESSAGE has a valid DKIM signature of DOMAIN, by the key SELECTOR. PUBLIC_KEY is
  * in base64. Any thread. */

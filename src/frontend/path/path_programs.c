@@ -24,7 +24,7 @@ static void fail_check(struct path_check *c, const char *why)
 
 static void note_smtp_line(void *arg, struct bytes line)
 {
-	(void)line;
+	path_size_note_line(arg, line);
 	((struct path_check *)arg)->is_listening = true;
 }
 

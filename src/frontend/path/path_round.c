@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include "alloc.h"
@@ -299,6 +300,7 @@ struct path_round *path_round_run(struct mail_path *p, const char *list)
 		(void)add_path_part(r, "list", "The list of programs", why.what);
 	}
 	for (struct path_check *c = w->checks; c < w->checks + w->count; c++) {
+		r->mta_size_limit = MAX(r->mta_size_limit, c->size_limit);
 		path_probe_fini(&c->probe);
 	}
 	free(w);

@@ -145,6 +145,14 @@ static void begin_quota_check(struct fe_policy *s, const struct policy_request *
 	                                                      &s->recipient, on_quota_checked, s });
 }
 
+static bool defer_disputed_recipient(struct fe_policy *s)
+{
+	char action[FAULT_WHAT_MAX + 16];
+
+	(void)snprintf(action, sizeof(action), "451 4.3.0 %s", s->mta.lookup.why.what);
+	return answer_policy(s, action);
+}
+
 /* Whatever is not known to be full is accepted. So is an alias with several targets, for the sake of the others. */
 static bool answer_incoming(struct fe_policy *s, const struct policy_request *r)
 {
@@ -157,6 +165,8 @@ static bool answer_incoming(struct fe_policy *s, const struct policy_request *r)
 	result = fe_address_is_ours(&s->mta.lookup, r->recipient);
 	if (result == FE_ADDRESS_FOUND)
 		result = fe_address_route(&s->mta.lookup, r->recipient, keep_first_recipient, s);
+	if (result == FE_ADDRESS_DEFERRED && s->mta.lookup.is_disputed && on_demand_mark() == mark)
+		return defer_disputed_recipient(s);
 	if (result == FE_ADDRESS_FOUND && on_demand_mark() == mark && s->recipient_count == 1 &&
 	    s->recipient.folder == NULL)
 		begin_quota_check(s, r);

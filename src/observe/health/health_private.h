@@ -5,6 +5,8 @@
 #include "health_figures.h"
 #include "health_words.h"
 
+#define PLAN_OVERDUE_S 300 /* since the plan has changed, or another host has applied it */
+
 void health_read_facts(struct health *h);
 /* Whether D says that it is connected to the mupdate server. */
 bool health_has_directory(const struct health_daemon *d);
@@ -62,6 +64,7 @@ void judge_buckets(struct health *h);
 void judge_missing_accounts(struct health *h);
 void judge_awaited_accounts(struct health *h);
 void judge_naming(struct health *h);
+void judge_settings(struct health *h);
 void judge_domain_admins(struct health *h);
 void judge_registry(struct health *h, struct health_daemon *d);
 /* A sentence about the daemons that delay or ignore accounts, without its period; "" if there are none. */

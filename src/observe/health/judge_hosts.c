@@ -421,6 +421,7 @@ void judge_hosts(struct health *h)
 	judge_saved_files(h);
 	judge_alerts(h);
 	judge_naming(h);
+	judge_settings(h);
 	judge_domain_admins(h);
 	judge_awaited_accounts(h);
 	judge_versions(h);

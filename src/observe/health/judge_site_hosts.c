@@ -6,7 +6,6 @@
 #include "health_private.h"
 
 #define MAINTENANCE_FORGOTTEN_S (4 * 3600)
-#define PLAN_OVERDUE_S 300 /* since the plan has changed, or another host has applied it */
 
 #define FOLLOW_ADVICE "Run `roost setup` on that host, or read `journalctl -u roost-host` there."
 

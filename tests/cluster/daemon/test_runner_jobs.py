@@ -218,7 +218,8 @@ def delayed_jobs(m):
 
 def test_every_job_has_a_case():
     definitions = [body for path in Path(ROOT, "src").rglob("*.c") for body in re.findall(r"struct runner_job \w+ =\s*\{(.*?)\};", path.read_text(), re.S)]
-    assert sorted(re.search(r'\.name = "(.*?)"', body)[1] for body in definitions) == sorted([*CASES, "directory-accounts"])
+    without_updates = ["settings"]
+    assert sorted(re.search(r'\.name = "(.*?)"', body)[1] for body in definitions) == sorted([*CASES, "directory-accounts", *without_updates])
 
 
 def test_a_refused_update_is_reported_and_repeated(tmp_path):

@@ -97,6 +97,17 @@ def repaired_host(proved):
     proved.list.write_text(proved.programs)
 
 
+def test_postfix_accepts_more_than_roost(host):
+    def warning():
+        return next((p["text"] for p in host.health()["problems"] if p["kind"] == "mta_accepts_larger_messages"), "")
+    for offered, words in (50000001, "of up to 50000001 bytes, but Roost bounces those over 50000000 bytes"), (0, "of any size"):
+        host.outgoing.size_limit = offered
+        wait_for(lambda words=words: words in warning(), "the status reports it", 60)
+        assert status(host.frontend)["mail_path"]["state"] == "passed", "other mail passes"
+    host.outgoing.size_limit = 50000000
+    wait_for(lambda: not warning(), "the warning ends")
+
+
 @pytest.mark.sanitized
 def test_probes_reach_each_server_and_leave_nothing(host):
     host.wait_for_rounds(2)

@@ -69,6 +69,11 @@
 	     "'etcd_members':[" ETCD_AT("one", "true") "," ETCD_AT(second, #two) "," ETCD_AT("three", #three) "]")
 #define BACKUPS ",'backups':true"
 #define PUBLIC(end) "'public_certificates':[{'name':'mail','default':true,'not_after':" #end "}]"
+#define SETTINGS(table, age, values) "'settings':{'table':'" table "','age_s':" #age ",'values':{" values "}}"
+#define SETS(name, values) SAYS(name, SETTINGS("new", 99, values))
+#define NO_FORWARDS SETS("a1", "'user_forwarding':'no'")
+#define DEFERS SETS("f1", ""), SAYS("f1", "'settings':{'defers':{'frontend':'f2','key':'account_source'}}")
+#define LARGE_MTA(limit) SAYS("f1", "'mail_path':{'state':'passed','size_mismatch':{'mta':" #limit ",'roost':2000}}")
 
 static const char *const well[] = {
 	MEMBER("a1", "master", "a2") FRONT("f1") "'a':{'epoch':2,'master':'a1','in_sync':'a1 a2'}",
@@ -601,6 +606,44 @@ static const struct row {
 	  { PLAN("7,{'members':[3],'addresses':[4],'name':5,'joined':true}") },
 	  "w host_awaited ;w host_down ;",
 	  "" },
+	{ "differing key",
+	  { NO_FORWARDS, SETS("a2", "") },
+	  "w settings_differ backends/user_forwarding;",
+	  "no on a1; yes (the default) on a2" },
+	{ "differing key on a site",
+	  { NO_FORWARDS, SETS("a2", ""), PAIR("", "") },
+	  "w settings_differ backends/user_forwarding;",
+	  "roost config set user_forwarding VALUE" },
+	{ "key of a server",
+	  { SETS("a1", "'sync_mode':'async'"), SETS("a2", "") },
+	  "w settings_differ a/sync_mode;",
+	  "the members of a" },
+	{ "roles may differ", { SETS("a1", "'ldap_base':'#1'"), SETS("f1", "'ldap_base':'#2'") }, "", "" },
+	{ "roles must agree",
+	  { SETS("a1", "'maxmessagesize':'2000'"), SETS("f1", "") },
+	  "w settings_differ maxmessagesize;",
+	  "2000 on a1; 64M (the default) on f1" },
+	{ "differs on purpose", { SETS("a1", "'user_forwarding':'*'"), SETS("a2", "") }, "", "" },
+	{ "just reloaded", { NO_FORWARDS, SAYS("a2", SETTINGS("new", 3, "")) }, "", "" },
+	{ "a host applies a change", { NO_FORWARDS, SETS("a2", ""), PAIR("", ",'serial':6") }, "", "" },
+	{ "a host never applies it",
+	  { NO_FORWARDS, SETS("a2", ""), PAIR("", ",'serial':6"), PLAN_HAS("'idle_s':400") },
+	  "w host_behind two;w settings_differ backends/user_forwarding;",
+	  "" },
+	{ "a release without settings", { NO_FORWARDS }, "", "" },
+	{ "a release with other keys", { NO_FORWARDS, SAYS("a2", SETTINGS("old", 99, "")) }, "", "" },
+	{ "two releases set a key",
+	  { SETS("a1", "'quotawarn':'70'"), SAYS("a2", SETTINGS("old", 99, "'quotawarn':'80'")) },
+	  "w settings_differ backends/quotawarn;",
+	  "" },
+	{ "unknown and hostile keys", { SETS("a1", "'later_key':'1','xlist-`a`':'#1'"), SETS("a2", "") }, "", "" },
+	{ "frontend defers", { DEFERS }, "w settings_differ frontends/account_source;", "that of f2" },
+	{ "one problem for frontends that defer",
+	  { DEFERS, SETS("f2", "'account_source':'ldap'") },
+	  "w settings_differ frontends/account_source;",
+	  "none (the default) on f1; ldap on f2" },
+	{ "Postfix accepts more", { LARGE_MTA(3000) }, "w mta_accepts_larger_messages f1;", "up to 3000 bytes" },
+	{ "Postfix has no limit", { LARGE_MTA(0) }, "w mta_accepts_larger_messages f1;", "of any size" },
 	{ "foreign text", { SAYS("a1", "'failed':'<i>\\u001b\\n'") }, "c store_failed a1;", "<i>??" },
 };
 

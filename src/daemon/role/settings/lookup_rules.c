@@ -1,0 +1,188 @@
+/* lookup_rules.c - compares a frontend's rules for finding users with those in the other frontends' records. A frontend
+ * takes its own rules from its configuration, so that it defers mail even before it has published them. */
+#include "lookup_rules.h"
+
+#include <string.h>
+
+#include "json_values.h"
+#include "on_demand.h"
+#include "registry.h"
+#include "roster_query.h"
+#include "separation.h"
+#include "setting_digests.h"
+
+#define LOOKUP_FIELD "lookup"
+/* A frontend that is down still counts for this long. It may be the only one that knows the users. */
+#define LOOKUP_ABSENCE_MS (3600 * 1000)
+
+static atomic_bool do_all_records_agree;
+
+struct lookup_comparison {
+	const struct role *role;
+	struct registry_txn *txn;
+	enum lookup_subject subject;
+	bool includes_absent; /* frontends that are removed, or down for a long time */
+	json_t *own;
+	const char *frontend, *key; /* of the first difference, lent by TXN; NULL: there is none */
+};
+
+static json_t *lookup_rules_of(const struct config *config)
+{
+	json_t *rules = json_object();
+
+	for (const struct config_key *key = config_keys; key->name != NULL; key++) {
+		if (config_key_has(key, KEY_FINDS_USERS))
+			setting_digests_add(rules, config, key);
+	}
+	return rules;
+}
+
+void lookup_rules_write(json_t *record, const struct config *config)
+{
+	(void)json_object_set_new(record, LOOKUP_FIELD, lookup_rules_of(config));
+}
+
+bool lookup_rules_are_in(const json_t *record, const struct config *config)
+{
+	json_t *rules = lookup_rules_of(config);
+	const bool are_in = json_equal(rules, json_object_get(record, LOOKUP_FIELD));
+
+	json_decref(rules);
+	return are_in;
+}
+
+/* A frontend cannot read the file of its login process, which has published the rules of both. But its own
+ * `account_source` decides whether that process is asked at all. */
+static json_t *own_lookup_rules(const struct config *config, struct registry_txn *t)
+{
+	const json_t *published = NULL;
+	struct buffer name = { 0 };
+	json_t *rules;
+
+	buffer_addf(&name, "/%s", config_string(config, "member"));
+	if (has_login_process(config))
+		published = json_object_get(registry_peek(t, NAMING_RECORDS, buffer_bytes(&name)), LOOKUP_FIELD);
+	buffer_fini(&name);
+	if (!json_is_object(published))
+		return lookup_rules_of(config);
+	rules = json_deep_copy(published);
+	if (strcmp(json_get_text(rules, "account_source"), SETTING_NOT_COMPARED) == 0)
+		return rules;
+	(void)json_object_del(rules, "account_source");
+	setting_digests_add(rules, config, config_key_of(BYTES_LIT("account_source")));
+	return rules;
+}
+
+/* RULES without `account_source` have none. */
+static bool is_read_by_source(const json_t *rules, const char *key)
+{
+	const char *source = json_get_text(rules, "account_source");
+
+	if (bytes_starts(bytes_of(key), BYTES_LIT("ldap_")))
+		return strcmp(source, "ldap") == 0;
+	if (bytes_starts(bytes_of(key), BYTES_LIT("account_sql_")))
+		return strcmp(source, "postgresql") == 0 || strcmp(source, "mariadb") == 0;
+	return true;
+}
+
+/* Postfix looks up the domain of every sender and recipient, so deferring unknown domains stops all mail from and to
+ * other sites. That is necessary only if the OTHER frontend reads domains from a database. */
+static bool can_hide_domains(const json_t *other, const char *key)
+{
+	static const char *const keys =
+		"account_source account_sql_host account_sql_port account_sql_database account_sql_domain_query";
+
+	if (json_object_get(other, "account_sql_domain_query") == NULL)
+		return false;
+	if (!is_read_by_source(other, "account_sql_domain_query"))
+		return false;
+	return bytes_has_word(bytes_of(keys), bytes_of(key));
+}
+
+static bool is_lookup_difference(const struct lookup_comparison *c, const json_t *other, const char *key)
+{
+	const char *ours = json_get_text(c->own, key), *theirs = json_get_text(other, key);
+
+	if (strcmp(ours, theirs) == 0)
+		return false;
+	if (strcmp(ours, SETTING_NOT_COMPARED) == 0 || strcmp(theirs, SETTING_NOT_COMPARED) == 0)
+		return false;
+	if (!is_read_by_source(c->own, key) || !is_read_by_source(other, key))
+		return false;
+	return c->subject == LOOKUP_OF_USERS || can_hide_domains(other, key);
+}
+
+/* The first key of the object KEYS in which OTHER differs, or NULL. */
+static const char *first_lookup_difference(const struct lookup_comparison *c, const json_t *other, const json_t *keys)
+{
+	const json_t *value;
+	const char *key;
+
+	json_object_foreach ((json_t *)keys, key, value) {
+		if (is_lookup_difference(c, other, key))
+			return key;
+	}
+	return NULL;
+}
+
+/* The record of an earlier release has no rules. */
+static bool compare_lookup_record(void *arg, struct bytes name, const json_t *record)
+{
+	struct lookup_comparison *c = arg;
+	const json_t *other = json_object_get(record, LOOKUP_FIELD);
+	const struct bytes frontend = bytes_from(name, 1);
+	const char *key;
+
+	if (other == NULL || bytes_equal_str(frontend, config_string(c->role->config, "member")))
+		return true;
+	key = first_lookup_difference(c, other, other);
+	if (key == NULL)
+		key = first_lookup_difference(c, other, c->own);
+	if (key == NULL)
+		return true;
+	if (!c->includes_absent && !roster_frontend_may_return(c->role->roster, frontend, LOOKUP_ABSENCE_MS))
+		return true;
+	c->frontend = registry_copy(c->txn, frontend);
+	c->key = registry_copy(c->txn, bytes_of(key));
+	return false;
+}
+
+static bool find_lookup_difference(struct lookup_comparison *c)
+{
+	c->own = own_lookup_rules(c->role->config, c->txn);
+	registry_list(c->txn, NAMING_RECORDS, BYTES_LIT("/"), BYTES_NONE, compare_lookup_record, c);
+	json_decref(c->own);
+	return c->key != NULL;
+}
+
+/* A frontend returns without a change of its record, so those of absent frontends count here. */
+void lookup_rules_refresh(const struct role *r, struct registry_txn *t)
+{
+	struct lookup_comparison c = { .role = r, .txn = t, .subject = LOOKUP_OF_USERS, .includes_absent = true };
+
+	if (on_demand_is_active())
+		do_all_records_agree = false;
+	else
+		do_all_records_agree = !find_lookup_difference(&c) && registry_is_certain(t, REGISTRY_TO_READ);
+}
+
+bool lookup_rules_differ(const struct role *r, struct registry_txn *t, enum lookup_subject subject)
+{
+	struct lookup_comparison c = { .role = r, .txn = t, .subject = subject };
+
+	return !do_all_records_agree && find_lookup_difference(&c);
+}
+
+void lookup_rules_report(const struct role *r, json_t *settings)
+{
+	struct lookup_comparison c = { .role = r, .subject = LOOKUP_OF_USERS };
+
+	if (do_all_records_agree || on_demand_is_active())
+		return;
+	c.txn = registry_read();
+	if (find_lookup_difference(&c))
+		(void)json_object_set_new(settings, "defers",
+		                          json_pack("{s:o,s:o}", "frontend", jmap_string(bytes_of(c.frontend)), "key",
+		                                    jmap_string(bytes_of(c.key))));
+	registry_end(&c.txn);
+}

@@ -1,0 +1,5 @@
+layer_sources += files(
+  'lookup_rules.c',
+  'role_settings.c',
+  'setting_digests.c',
+)

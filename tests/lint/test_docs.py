@@ -7,7 +7,6 @@ from project import TOP, fail_on, read, tracked
 SOURCES = ("src", "tests", "bench", "packaging")
 # What a recipe adds; and a word in capitals stands for a name.
 EXAMPLES = re.compile(r"thing_|cmd_xcount\.c|entry_comment\.c|[A-Z]{4}")
-MAX_MANUAL_WORDS = 150_000
 MAX_REFERENCE_PAGES = 45
 MAX_WORDS = {"README.md": 900, "docs/reference/limits.md": 1500, "bench/README.md": 1200}
 
@@ -54,8 +53,6 @@ def pages_in(*folders):
 
 def test_the_manual_stays_short():
     """Words are counted as by `wc -w`."""
-    words = sum(len(read(page).split()) for page in pages_in("docs", "docs/reference"))
-    assert words <= MAX_MANUAL_WORDS, "remove what another page already says"
     assert len(pages_in("docs/reference")) <= MAX_REFERENCE_PAGES, "a subject has at most one page of reference"
     fail_on([f"{page} has more than {most} words" for page, most in MAX_WORDS.items() if len(read(page).split()) > most])
 

@@ -27,7 +27,7 @@ def problems(site):
 
 
 def ages_of_settings(site):
-    pages = [json.loads(host.sh(f"curl -s http://localhost:{port}/status.json")) for host in (site.host, site.second) for port in (8420, 8421)]
+    pages = [json.loads(host.sh(f"curl -s http://localhost:{port}/status.json")) for host in (site.host, site.second) for port in (8080, 8081)]
     return [page["settings"]["age_s"] for page in pages + [page["login_process"] for page in pages if "login_process" in page]]
 
 

@@ -7,6 +7,8 @@
 
 #define INSTALLED_DIR "/etc/roost"
 #define INSTALLED_RECOVERY_KEY INSTALLED_DIR "/setup/private/recovery.key"
+/* Beside frontend.conf: the rows of `roost config show` as JSON, for the console. */
+#define INSTALLED_SETTINGS_VIEW "settings.json"
 /* The file that gives the unit roost-NAME an account of its own. */
 #define INSTALLED_DROP_IN(name) "/etc/systemd/system/roost-" name ".service.d/account.conf"
 

@@ -243,11 +243,11 @@ static int run_config_convert(const struct args *a)
 /* clang-format off */
 const struct cli_command roost_config = {
 	.name = "config",
-	.summary = "Check or convert a configuration file, or confirm a change",
-	.description = "`check` and `convert` print all problems on standard error, and exit with status 1 if there "
-	               "are any.",
-	.example = "roost config check /etc/imapd.conf --role backend",
-	.manual = "reference/configuration.md reference/cyrus-keys.md",
+	.summary = "Change and show the settings of a site, or check a configuration file",
+	.description = "`set`, `unset`, `show` and `adopt` work on the settings that `roost setup` gives to all hosts. `check` and "
+	               "`convert` print all problems of a file on standard error, and exit with status 1 if there are any.",
+	.example = "roost config set maxmessagesize 100M\nroost config check /etc/imapd.conf --role backend",
+	.manual = "settings.md reference/configuration.md reference/cyrus-keys.md",
 };
 
 const struct cli_command roost_config_check = {

@@ -5,6 +5,7 @@
 
 #include "command.h"
 #include "installed.h"
+#include "settings_change.h"
 #include "setup_apply.h"
 #include "setup_backends.h"
 #include "setup_logins.h"
@@ -14,10 +15,6 @@
 
 #define SETUP_DAYS_MAX 3650
 /* clang-format off */
-#define OPTION_SETUP_DIR \
-	{ .name = "--dir", .value = "DIR", .flags = SETUP_VALUE, \
-	  .help = "The directory of the plan, the secrets and the hosts' folders. The default is `/etc/roost/setup` " \
-	          "for a site that was started with `--domain`, and otherwise `roost-setup`." }
 #define OPTION_DRY_RUN \
 	{ .name = "--dry-run", .help = "Only print how this host's files, Postfix's settings and the daemons would change." }
 /* clang-format on */
@@ -121,16 +118,6 @@ static bool write_setup(struct setup *s, bool is_files_only, struct fault *why)
 	return true;
 }
 
-/* A site that runs on this host is found from any working directory, even if another user has left a plan there. */
-static const char *choose_setup_dir(struct setup *s, const struct args *a, bool starts_site)
-{
-	if (args_has(a, "--dir"))
-		return args_text(a, "--dir");
-	if (setup_exists("roost-setup/plan") && setup_is_private_dir("roost-setup"))
-		return "roost-setup";
-	return starts_site || access(setup_site_dir(s), F_OK) == 0 ? setup_site_dir(s) : "roost-setup";
-}
-
 static bool check_can_start(struct setup *s, struct fault *why)
 {
 	struct fault reason;
@@ -152,7 +139,7 @@ static bool set_up(const struct args *a, bool is_dry_run, struct fault *why)
 	const bool is_files_only = args_has(a, "--files-only"), starts_site = args_has(a, "--domain") && !is_files_only;
 	bool is_new, ok;
 
-	s.dir = choose_setup_dir(&s, a, starts_site);
+	s.dir = setup_choose_dir(&s, a, starts_site);
 	s.starts_hosts = !is_files_only && strcmp(s.dir, setup_site_dir(&s)) == 0;
 	is_new = !setup_exists(s.dir);
 	ok = (!args_has(a, "--domain") || setup_site_set_domain(&s, args_text(a, "--domain"), why) ||
@@ -172,6 +159,8 @@ static bool set_up(const struct args *a, bool is_dry_run, struct fault *why)
 	if (!ok && is_new)
 		(void)rmdir(s.dir); /* if it is still empty */
 	setup_close(&s);
+	if (ok && s.starts_hosts && s.domain != NULL && !is_dry_run)
+		settings_adopt_agreed_edits(&s);
 	return ok;
 }
 
@@ -179,7 +168,7 @@ static bool upgrades_site(const struct args *a)
 {
 	struct setup s = { 0 };
 	const bool upgrades = !args_has(a, "--files-only") &&
-	                      strcmp(choose_setup_dir(&s, a, false), setup_site_dir(&s)) == 0 && site_needs_upgrade(&s);
+	                      strcmp(setup_choose_dir(&s, a, false), setup_site_dir(&s)) == 0 && site_needs_upgrade(&s);
 
 	arena_fini(&s.arena);
 	return upgrades;
@@ -222,7 +211,7 @@ static bool run_setup_separate(const struct args *a, struct fault *why)
 		           .is_dry_run = args_has(a, "--dry-run") };
 	bool ok;
 
-	s.dir = choose_setup_dir(&s, a, false);
+	s.dir = setup_choose_dir(&s, a, false);
 	s.starts_hosts = strcmp(s.dir, setup_site_dir(&s)) == 0;
 	ok = (!setup_exists(s.dir) || (s.is_dry_run ? setup_lock_site(&s, s.wait_s, why) : setup_open(&s, why))) &&
 	     setup_plan_read(&s, why) && check_can_separate(&s, why) && (!s.is_dry_run || site_copy_enter(&s, why)) &&
@@ -250,7 +239,7 @@ static bool run_setup_invite(const struct args *a, struct fault *why)
 	struct setup s = { .arena.is_secret = true };
 	bool ok;
 
-	s.dir = choose_setup_dir(&s, a, false);
+	s.dir = setup_choose_dir(&s, a, false);
 	s.starts_hosts = strcmp(s.dir, setup_site_dir(&s)) == 0;
 	ok = (!setup_exists(s.dir) || !s.starts_hosts || setup_lock_site(&s, SETUP_WAIT_S, why)) &&
 	     setup_plan_read(&s, why) && setup_invite(&s, a->operands[0], why);
@@ -276,7 +265,7 @@ static bool run_setup_renew_due(const struct args *a, struct fault *why)
 	struct setup s = { .arena.is_secret = true, .conflict = SETUP_KEEP, .days = SETUP_DAYS };
 	bool ok;
 
-	s.dir = choose_setup_dir(&s, a, false);
+	s.dir = setup_choose_dir(&s, a, false);
 	ok = (!setup_exists(s.dir) || setup_lock_site(&s, SETUP_WAIT_S, why)) && setup_plan_read(&s, why) &&
 	     setup_renew_due(&s, why);
 	setup_close(&s);

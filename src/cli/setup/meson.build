@@ -28,4 +28,4 @@ layer_sources += files(
   'setup_units.c',
   'setup_writers.c',
 )
-layer_dirs = ['hosts', 'programs', 'site']
+layer_dirs = ['hosts', 'programs', 'settings', 'site']

@@ -9,8 +9,11 @@
 
 #include "clock.h"
 #include "file.h"
+#include "settings_trial.h"
+#include "settings_view.h"
 #include "setup_backends.h"
 #include "setup_dkim.h"
+#include "site_files.h"
 #include "site_hosts.h"
 #include "site_programs.h"
 #include "site_settings.h"
@@ -29,6 +32,16 @@ bool setup_is_private_dir(const char *dir)
 
 	return lstat(dir, &st) == 0 && S_ISDIR(st.st_mode) && st.st_uid == geteuid() &&
 	       (st.st_mode & (S_IWGRP | S_IWOTH)) == 0;
+}
+
+/* A site that runs on this host is found from any working directory, even if another user has left a plan there. */
+const char *setup_choose_dir(struct setup *s, const struct args *a, bool starts_site)
+{
+	if (args_has(a, "--dir"))
+		return args_text(a, "--dir");
+	if (setup_exists("roost-setup/plan") && setup_is_private_dir("roost-setup"))
+		return "roost-setup";
+	return starts_site || access(setup_site_dir(s), F_OK) == 0 ? setup_site_dir(s) : "roost-setup";
 }
 
 /* An invitation replaces the directory, so a run that has waited opens it again. */
@@ -105,17 +118,19 @@ static bool write_secrets(struct setup *s, struct fault *why)
 struct setup_folder *setup_write_folders(struct setup *s, struct fault *why)
 {
 	struct setup_folder *folders = arena_array(&s->arena, s->hosts.count, sizeof(*folders));
-	bool ok = write_secrets(s, why) && site_settings_provide(s, why) && site_backups_write(s, why) &&
-	          (s->follows || site_smarthost_write(s, s->smarthost_login, why));
+	bool ok = write_secrets(s, why) && site_settings_provide(s, why) && settings_check_changed(s, why) &&
+	          site_backups_write(s, why) && (s->follows || site_smarthost_write(s, s->smarthost_login, why));
 
 	for (size_t i = 0; ok && i < s->hosts.count; i++)
 		ok = setup_fill_folder(s, s->hosts.at[i], &folders[i], why) &&
 		     setup_folder_compare(s, &folders[i], why);
+	ok = ok && settings_check_folders(s, folders, why);
 	ok = ok && (s->follows || (setup_mupdates_write(s, why) && host_table_write(s, why) &&
 	                           setup_plan_write(s, why) && host_delete_departed(s, why)));
 	for (size_t i = 0; ok && i < s->hosts.count; i++)
 		ok = (s->follows || setup_folder_remember_news(s, &folders[i], why)) &&
-		     setup_folder_write(s, &folders[i], why) && setup_folder_drop_roles(s, &folders[i], why);
+		     site_files_retire(s, &folders[i], why) && setup_folder_write(s, &folders[i], why) &&
+		     setup_folder_drop_roles(s, &folders[i], why);
 	return ok ? folders : NULL;
 }
 
@@ -206,11 +221,14 @@ static bool start_own_host(struct setup *s, const struct setup_folder *folders, 
 	bool ok;
 
 	if (own == s->hosts.count)
-		return share_plan(s, why);
+		return s->has_started = share_plan(s, why);
 	s->before_install = share_plan;
 	ok = (host_is_in_maintenance(s, s->hosts.at[own]) ? share_plan(s, why) && host_enter_maintenance(s, why)
 	                                                  : setup_start(s, folders[own].path, why)) &&
 	     host_note_applied(s, why);
+	s->has_started = ok;
+	if (ok)
+		settings_view_install(s);
 	if (s->revision == NULL || s->follows)
 		return ok;
 	s->lacks_directory = s->awaits_nothing;

@@ -15,6 +15,10 @@
 	  .help = "Keep a file that you have edited, and write the new version to `NAME.new`." }, \
 	{ .name = "--replace", .excludes = "--keep", \
 	  .help = "Replace a file that you have edited, and save your version as `NAME.old`." }
+#define OPTION_SETUP_DIR \
+	{ .name = "--dir", .value = "DIR", .flags = SETUP_VALUE, \
+	  .help = "The directory of the plan, the secrets and the hosts' folders. The default is `/etc/roost/setup` " \
+	          "for a site that was started with `--domain`, and otherwise `roost-setup`." }
 #define OPTION_SETUP_WAIT \
 	{ .name = "--wait", .value = "SECONDS", .min = 1, .max = 7 * 86400, .flags = SETUP_VALUE, \
 	  .help = "Wait this long for each daemon to serve, and for a member to be in sync. The default is 120." }
@@ -23,6 +27,8 @@
 /* setup_apply.c */
 
 enum setup_conflict setup_chosen_conflict(const struct args *a);
+/* The value of --dir, or its default. STARTS_SITE: the command sets up a new site on this host. */
+const char *setup_choose_dir(struct setup *s, const struct args *a, bool starts_site);
 /* Whether DIR is a directory, and no link, that only the caller can change. */
 bool setup_is_private_dir(const char *dir);
 /* Keep other runs out of the directory. One with a shared plan is often locked briefly, so it gets WAIT_S. */

@@ -10,8 +10,8 @@
 #include "setup_copies.h"
 #include "setup_mx.h"
 #include "setup_logins.h"
+#include "site_files.h"
 #include "site_roles.h"
-#include "site_settings.h"
 #include "site_setup.h"
 
 #define SETUP_SYNC_PORT 2005
@@ -30,12 +30,14 @@ struct host_files {
 	const char *inner; /* where it listens for other daemons */
 	unsigned slot;
 	enum site_file file; /* the kind of the configuration being written */
+	const char *server;  /* of that, if it is a backend's */
 	struct buffer text;
 };
 
 static void begin_conf(struct host_files *h, enum site_file file, const char *what)
 {
 	h->file = file;
+	h->server = NULL;
 	buffer_clear(&h->text);
 	buffer_addf(&h->text, "# %s on %s, from `roost setup`. You may change it: see roost.conf(5).\n\n", what,
 	            h->host);
@@ -43,11 +45,8 @@ static void begin_conf(struct host_files *h, enum site_file file, const char *wh
 
 static bool end_conf(struct host_files *h, const char *name, struct fault *why)
 {
-	if (!site_settings_add(h->s, h->file, &h->text, why))
-		return false;
-	h->folder->files[h->folder->count++] =
-		(struct setup_file){ .name = name, .content = arena_copy(&h->s->arena, buffer_bytes(&h->text)) };
-	return true;
+	settings_add_to_config(h->s, &(struct setting_place){ h->file, h->host, h->server, name }, &h->text);
+	return setup_folder_add(h->folder, name, arena_copy(&h->s->arena, buffer_bytes(&h->text)), why);
 }
 
 /* The groups of a new site's rules that this site has. */
@@ -287,6 +286,7 @@ static bool add_backend_conf(struct host_files *h, const struct setup_member *m,
 	unsigned shift = h->slot * SETUP_SLOT_STEP;
 
 	begin_conf(h, SITE_FILE_BACKEND, "A backend");
+	h->server = m->server;
 	buffer_addf(&h->text, "servername: %s\nmember: %s\nsync_peers:", m->server, m->name);
 	for (const struct setup_member *o = s->members; o < s->members + s->member_count; o++) {
 		if (strcmp(o->server, m->server) == 0)
@@ -398,6 +398,11 @@ static bool add_admin_conf(struct host_files *h, struct fault *why)
 	return end_conf(h, "admin.conf", why);
 }
 
+bool setup_has_admin_conf(const struct setup *s, const char *host)
+{
+	return s->domain != NULL || setup_list_has(&s->mupdates, host) || strcmp(host, s->frontends.at[0]) == 0;
+}
+
 static bool add_all_confs(struct host_files *h, struct fault *why)
 {
 	const struct setup *s = h->s;
@@ -411,8 +416,7 @@ static bool add_all_confs(struct host_files *h, struct fault *why)
 	}
 	if (has_mupdate && !add_mupdate_conf(h, why))
 		return false;
-	return (s->domain == NULL && !has_mupdate && strcmp(h->host, s->frontends.at[0]) != 0) ||
-	       add_admin_conf(h, why);
+	return !setup_has_admin_conf(s, h->host) || add_admin_conf(h, why);
 }
 
 static bool add_private_file(struct host_files *h, const char *name, const char *stem, const char *ending,
@@ -459,5 +463,5 @@ bool setup_fill_folder(struct setup *s, const char *host, struct setup_folder *f
 	     roles_add_drop_ins(s, f, host, why) && site_backups_add_key_file(s, f, host, why) &&
 	     (!has_frontend || s->domain == NULL || setup_add_mail_files(s, f, host, why));
 	buffer_fini(&h.text);
-	return ok;
+	return ok && site_files_add(s, f, host, why);
 }

@@ -14,6 +14,7 @@
 #include "config_proposed.h"
 #include "file.h"
 #include "setup_backends.h"
+#include "site_files.h"
 #include "site_merge.h"
 #include "site_roles.h"
 #include "site_setup.h"
@@ -91,11 +92,44 @@ static const char *digest_path(struct setup *s, const struct setup_folder *f, co
 	return arena_printf(&s->arena, "%s/.setup/%s", f->path, file->name);
 }
 
-/* A host that has missed some versions, as in maintenance, needs the one that it was offered to merge its edits. */
-static bool keeps_offered_version(const struct setup *s, const struct setup_folder *f, const struct setup_file *file)
+bool setup_was_offered(struct setup *s, const struct setup_folder *f, const struct setup_file *file)
 {
-	return s->starts_hosts && file->path == NULL && strcmp(f->path, INSTALLED_DIR) == 0 &&
-	       bytes_ends(bytes_of(file->name), BYTES_LIT(".conf"));
+	struct bytes offered;
+
+	return setup_read(s, digest_path(s, f, file), &offered, NULL) &&
+	       bytes_equal(offered, content_digest(s, file->content));
+}
+
+static bool is_daemons_file(const struct setup_file *file)
+{
+	return setting_key_matches("admin.conf backend-*.conf frontend.conf login.conf mupdate.conf", file->name);
+}
+
+/* Settings change some lines of these programs' files. */
+static bool is_merged_by_lines(const struct setup_file *file)
+{
+	return setting_key_matches(
+		"nginx-https.settings nginx-php.settings php-pool.settings roundcube-config.php rspamd-options.conf",
+		file->name);
+}
+
+/* A host that has missed some versions, as in maintenance, needs the one that it was offered to merge its edits. That
+ * version also shows which keys the operator has edited. */
+static bool keeps_offered_version(const struct setup_file *file)
+{
+	return is_daemons_file(file) || is_merged_by_lines(file);
+}
+
+static bool merges_with_offered_version(const struct setup *s, const struct setup_folder *f)
+{
+	return s->changes_settings || strcmp(f->path, installed_dir()) == 0;
+}
+
+static bool merge_setup_file(struct setup *s, const char *path, struct bytes present, struct setup_file *file)
+{
+	if (is_merged_by_lines(file))
+		return site_merge_lines(s, file->previous, present, file->content, &file->merged);
+	return site_merge(s, path, file->previous, present, file->content, &file->merged);
 }
 
 static const char *offered_path(struct setup *s, const struct setup_folder *f, const struct setup_file *file)
@@ -115,7 +149,8 @@ static bool compare_setup_file(struct setup *s, const struct setup_folder *f, st
 	if (!setup_read(s, path, &present, why))
 		return false;
 	(void)setup_read(s, digest_path(s, f, file), &offered, NULL); /* without one the file is the operator's */
-	if (keeps_offered_version(s, f, file) && !bytes_equal(offered, content_digest(s, file->previous)))
+	if (keeps_offered_version(file) && merges_with_offered_version(s, f) &&
+	    !bytes_equal(offered, content_digest(s, file->previous)))
 		(void)setup_read(s, offered_path(s, f, file), &file->previous, NULL);
 	if (bytes_equal(present, file->content))
 		file->action = SETUP_SAME;
@@ -123,8 +158,10 @@ static bool compare_setup_file(struct setup *s, const struct setup_folder *f, st
 		file->action = SETUP_EDITED;
 	else if (bytes_equal(offered, content_digest(s, present)) ||
 	         (s->conflict != SETUP_REPLACE && bytes_equal(offered, content_digest(s, file->previous)) &&
-	          site_merge(s, path, file->previous, present, file->content, &file->merged)))
+	          merge_setup_file(s, path, present, file)))
 		file->action = SETUP_UPDATE;
+	else if (file->is_from_settings)
+		file->action = SETUP_EDITED;
 	else
 		file->action = SETUP_BOTH_CHANGED;
 	return true;
@@ -192,18 +229,22 @@ static struct bytes without_frontend_config(struct setup *s, struct bytes text)
 	                                            BYTES_FMT(bytes_from(text, at + 1))));
 }
 
+const struct config *setup_parse_config(struct setup *s, struct bytes text, const char *path, struct fault *why)
+{
+	struct config *config = config_read_proposed(without_frontend_config(s, text), path, why);
+
+	arena_on_free(&s->arena, release_setup_config, config);
+	return config;
+}
+
 const struct config *setup_file_config(struct setup *s, const struct setup_folder *f, const struct setup_file *file,
                                        struct fault *why)
 {
-	struct config *config;
 	struct bytes content;
 
-	if (!setup_file_outcome(s, f, file, &content, why) ||
-	    (config = config_read_proposed(without_frontend_config(s, content), setup_file_path(s, f, file), why)) ==
-	            NULL)
+	if (!setup_file_outcome(s, f, file, &content, why))
 		return NULL;
-	arena_on_free(&s->arena, release_setup_config, config);
-	return config;
+	return setup_parse_config(s, content, setup_file_path(s, f, file), why);
 }
 
 static bool give_program_rights(const struct setup_file *file, const char *path, struct fault *why)
@@ -224,7 +265,7 @@ static bool give_setup_rights(const struct setup_folder *f, const struct setup_f
 {
 	bool is_public = bytes_has_word(BYTES_LIT("ca.pem cert.pem " ROLES_FRONTEND_CERT " " BACKENDS_CERT),
 	                                bytes_of(file->name));
-	bool is_shared = f->has_group &&
+	bool is_shared = f->has_group && !file->is_from_settings &&
 	                 !bytes_has_word(BYTES_LIT("admin.conf " SITE_SMARTHOST_FILE), bytes_of(file->name));
 
 	if (file->path != NULL || file->group != NULL)
@@ -287,14 +328,18 @@ static bool write_setup_file(struct setup *s, const struct setup_folder *f, cons
 		return false;
 	if (changes && !keep_previous_version(s, f, file, path, why))
 		return false;
+	if (file->is_from_settings && file->path != NULL && file->action != SETUP_NEW) {
+		if (changes && !site_files_replace(s, file, why))
+			return false;
+		return replace_if_changed(s, digest_path(s, f, file), content_digest(s, file->content), why);
+	}
 	if (changes && !file_replace(path, setup_file_next(file), 0600, why))
 		return false;
 	/* A role's account must also read a file that the operator has edited. */
 	if ((changes || file->action == SETUP_SAME || (file->path == NULL && file->group != NULL)) &&
 	    !give_setup_rights(f, file, path, why))
 		return false;
-	return (!keeps_offered_version(s, f, file) ||
-	        replace_if_changed(s, offered_path(s, f, file), file->content, why)) &&
+	return (!keeps_offered_version(file) || replace_if_changed(s, offered_path(s, f, file), file->content, why)) &&
 	       replace_if_changed(s, digest_path(s, f, file), content_digest(s, file->content), why);
 }
 

@@ -11,6 +11,7 @@
 #include "file.h"
 #include "installed.h"
 #include "setup_backends.h"
+#include "site_files.h"
 #include "site_merge.h"
 #include "site_programs.h"
 #include "site_roles.h"
@@ -115,7 +116,7 @@ bool setup_folder_load(struct setup *s, const char *from, struct setup_folder *f
 	       take_optional_file(s, f, from, SITE_SMARTHOST_FILE, why) &&
 	       take_optional_file(s, f, from, ROLES_FRONTEND_KEY, why) &&
 	       take_optional_file(s, f, from, ROLES_FRONTEND_CERT, why) && roles_load_drop_ins(s, f, from, why) &&
-	       take_mail_files(s, f, from, why);
+	       take_mail_files(s, f, from, why) && site_files_load(s, f, from, why);
 }
 
 /* A host keeps its key, so another key is the sign of a mix-up. All that is replaced then is saved. */
@@ -170,6 +171,8 @@ bool setup_needs_restart(struct setup *s, const struct setup_folder *f, const st
 {
 	const struct setup_file *defaults = strcmp(role, "login") == 0 ? setup_folder_find(f, "frontend.conf") : NULL;
 
+	if (site_files_need_restart(s, f, file))
+		return true;
 	return (setup_file_changes(s, file) && takes_restart(setup_file_path(s, f, file), file)) ||
 	       setup_gets_account(s, f, role) || (defaults != NULL && setup_needs_restart(s, f, defaults, "frontend"));
 }
@@ -261,14 +264,15 @@ bool setup_install_prepare(struct setup *s, const char *from, struct setup_folde
 	if (missing_r != NULL)
 		programs_place_files(s, f, missing_r);
 	roles_place_files(f);
+	site_files_place(s, f, missing_r != NULL);
 	return setup_folder_compare(s, f, why) && check_same_host(s, f, from, why) && roles_examine(s, f, why);
 }
 
 bool setup_install_write(struct setup *s, const struct setup_folder *f, struct fault *why)
 {
 	(void)umask(022); /* a stricter one would keep the daemons out of a new folder */
-	return file_make_dirs(f->path, 0755, why) && setup_folder_write(s, f, why) && roles_install(s, f, why) &&
-	       setup_backends_hide_old_files(s, f, why);
+	return file_make_dirs(f->path, 0755, why) && site_files_retire(s, f, why) && setup_folder_write(s, f, why) &&
+	       roles_install(s, f, why) && setup_backends_hide_old_files(s, f, why);
 }
 
 bool setup_install(struct setup *s, const char *from, struct fault *why)

@@ -1,4 +1,5 @@
 /* setup_mail_files.c - the settings of Postfix and the other programs on a frontend's host. */
+#include "program_settings.h"
 #include "setup_copies.h"
 #include "site_programs.h"
 #include "site_setup.h"
@@ -25,5 +26,5 @@ bool setup_add_mail_files(struct setup *s, struct setup_folder *f, const char *h
 	return setup_folder_add(f, SETUP_POSTFIX_FILE,
 	                        bytes_of(arena_printf(&s->arena, "%s%s%s%s", postfix, relay, copies, smarthost)),
 	                        why) &&
-	       programs_add_files(s, f, host, why);
+	       programs_add_files(s, f, host, why) && program_settings_add(s, f, host, why);
 }

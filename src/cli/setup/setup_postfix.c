@@ -10,12 +10,13 @@
 
 #include "clock.h"
 #include "file.h"
+#include "postfix_defaults.h"
+#include "program_settings.h"
 #include "site_setup.h"
 #include "words.h"
 
 #define POSTFIX_SETTINGS_MAX 200
 #define OWN_WORDS " ... "
-#define POSTFIX_RECORD INSTALLED_DIR "/.setup/postfix"
 #define DEBIAN_RELAY_RESTRICTIONS "permit_mynetworks permit_sasl_authenticated defer_unauth_destination"
 
 struct postfix_setting {
@@ -23,6 +24,7 @@ struct postfix_setting {
 		*present;         /* WANTED is NULL for a setting that an earlier run has made and this one removes */
 	const char *first, *last; /* of a list with "...": the parts of WANTED around the operator's words; else NULL */
 	char mode;                /* the character before the =, if that is ?, ^ or + */
+	bool is_sites;            /* it is among the site's settings, whose lines have := */
 	enum setup_action action;
 	const char *merged;   /* WANTED, if any, with the operator's own words; NULL: there are none */
 	const char *recorded; /* what the last complete run wanted, or NULL */
@@ -43,36 +45,6 @@ enum postfix_step { POSTFIX_PARAMETERS, POSTFIX_SERVICES, POSTFIX_AFTER_RELOAD }
 static bool is_postfix_service(const struct postfix_setting *x)
 {
 	return strchr(x->name, '/') != NULL;
-}
-
-/* Postfix separates the words of a list by commas and white space alike. */
-static const char *postfix_words(struct setup *s, const char *value, const char *without)
-{
-	char *rest = arena_str(&s->arena, bytes_of(value));
-	const char *words = "";
-
-	for (const char *word; (word = strsep(&rest, ", \t\n")) != NULL;) {
-		if (word[0] != '\0' && strcasecmp(word, without) != 0)
-			words = arena_printf(&s->arena, "%s%s%s", words, words[0] != '\0' ? " " : "", word);
-	}
-	return words;
-}
-
-static bool is_same_value(struct setup *s, const char *a, const char *b)
-{
-	return a != NULL && b != NULL && strcmp(postfix_words(s, a, ""), postfix_words(s, b, "")) == 0;
-}
-
-/* The value of NAME in the lines "NAME = VALUE" of LIST, or NULL. */
-static const char *listed_value(struct setup *s, const char *list, const char *name)
-{
-	const char *key = arena_printf(&s->arena, "\n%s =", name);
-	const char *at = strstr(arena_printf(&s->arena, "\n%s", list), key);
-
-	if (at == NULL)
-		return NULL;
-	at += strlen(key);
-	return arena_str(&s->arena, bytes_trim(bytes_make(at, strcspn(at, "\n"))));
 }
 
 /* X replaces an earlier setting of its name. */
@@ -101,6 +73,29 @@ static void split_postfix_list(struct setup *s, struct postfix_setting *x)
 	x->wanted = arena_printf(&s->arena, "%s %s", x->first, x->last);
 }
 
+static void merge_postfix_list(struct setup *s, struct postfix_setting *x, const char *offered);
+static const struct postfix_setting *find_postfix_setting(const struct postfix_plan *p, const char *name);
+
+/* In a list that needs Roost's words, the site's value takes the place of the operator's own words. */
+static void combine_with_site_value(struct setup *s, const struct postfix_plan *p, struct postfix_setting *x)
+{
+	const struct postfix_setting *earlier = find_postfix_setting(p, x->name);
+	struct postfix_setting list;
+
+	x->is_sites = true;
+	x->mode = '?';
+	if (earlier == NULL || (earlier->mode != '^' && earlier->mode != '+'))
+		return;
+	list = *earlier;
+	list.present = x->wanted;
+	merge_postfix_list(s, &list, earlier->wanted);
+	x->wanted = arena_str(&s->arena, bytes_trim(bytes_of(list.merged)));
+	x->mode = earlier->mode;
+	x->last = earlier->last;
+	if (x->last != NULL)
+		x->first = arena_str(&s->arena, bytes_trim(bytes_make(x->wanted, strlen(x->wanted) - strlen(x->last))));
+}
+
 static bool read_postfix_setting(struct setup *s, struct postfix_plan *p, struct bytes line, struct fault *why)
 {
 	struct postfix_setting x = { 0 };
@@ -117,11 +112,13 @@ static bool read_postfix_setting(struct setup *s, struct postfix_plan *p, struct
 	if ((equals = bytes_find(line, '=')) == line.n || !ascii_is_alnum(line.p[0]))
 		return fault_set(why, FAULT_CLIENT, SETUP_POSTFIX_FILE ": \"%.60s\" is not NAME = VALUE",
 		                 arena_str(&s->arena, line));
-	x.mode = strchr("?^+", line.p[equals - 1]) != NULL ? (char)line.p[equals - 1] : '\0';
+	x.mode = strchr("?^+:", line.p[equals - 1]) != NULL ? (char)line.p[equals - 1] : '\0';
 	x.name = arena_str(&s->arena, bytes_trim(bytes_sub(line, 0, equals - (x.mode != '\0'))));
 	x.wanted = arena_str(&s->arena, bytes_trim(bytes_from(line, equals + 1)));
 	if (x.mode == '^')
 		split_postfix_list(s, &x);
+	if (x.mode == ':')
+		combine_with_site_value(s, p, &x);
 	return add_postfix_setting(p, x, why);
 }
 
@@ -148,7 +145,7 @@ static bool read_postfix_settings(struct setup *s, struct postfix_plan *p, struc
 
 static bool is_debian_default(struct setup *s, const struct postfix_setting *x)
 {
-	return is_same_value(s, x->present, DEBIAN_RELAY_RESTRICTIONS) || strstr(x->present, "snakeoil") != NULL;
+	return postfix_values_equal(s, x->present, DEBIAN_RELAY_RESTRICTIONS) || strstr(x->present, "snakeoil") != NULL;
 }
 
 /* TEXT without the first occurrence of PART, which may be NULL. */
@@ -182,8 +179,11 @@ static enum setup_action retire_postfix_setting(struct setup *s, struct postfix_
 	const struct bytes present = bytes_of(x->present);
 	const char *first = arena_printf(&s->arena, "%s ", offered), *last = arena_printf(&s->arena, " %s", offered);
 
-	if (is_same_value(s, x->present, offered))
-		return is_same_value(s, x->present, preset) ? SETUP_SAME : SETUP_UPDATE;
+	if (postfix_values_equal(s, x->present, offered)) {
+		x->merged = postfix_installers_value(s, x->name);
+		return postfix_values_equal(s, x->present, x->merged != NULL ? x->merged : preset) ? SETUP_SAME
+		                                                                                   : SETUP_UPDATE;
+	}
 	if (is_postfix_service(x))
 		return SETUP_SAME;
 	if (bytes_starts(present, bytes_of(first)))
@@ -198,13 +198,16 @@ static enum setup_action choose_postfix_action(struct setup *s, struct postfix_s
 {
 	if (x->wanted == NULL)
 		return offered != NULL ? retire_postfix_setting(s, x, preset, offered) : SETUP_SAME;
-	if (is_same_value(s, x->present, x->wanted))
+	if (postfix_values_equal(s, x->present, x->wanted))
 		return SETUP_SAME;
-	if (x->present == NULL || is_same_value(s, x->present, preset) || is_same_value(s, x->present, offered) ||
-	    is_debian_default(s, x))
+	if (x->is_sites && x->present != NULL && postfix_value_is_installers(s, x->name, x->present))
+		return SETUP_UPDATE;
+	if (x->present == NULL || postfix_values_equal(s, x->present, preset) ||
+	    postfix_values_equal(s, x->present, offered) || is_debian_default(s, x))
 		return x->present == NULL ? SETUP_NEW : SETUP_UPDATE;
 	if (x->mode != '^' && x->mode != '+')
-		return x->mode == '?' || is_same_value(s, offered, x->wanted) ? SETUP_EDITED : SETUP_BOTH_CHANGED;
+		return x->mode == '?' || postfix_values_equal(s, offered, x->wanted) ? SETUP_EDITED
+		                                                                     : SETUP_BOTH_CHANGED;
 	if (x->last != NULL
 	            ? strstr(x->present, x->first) != NULL && bytes_ends(bytes_of(x->present), bytes_of(x->last))
 	            : strstr(x->present, x->wanted) != NULL)
@@ -253,15 +256,17 @@ static bool compare_with_postfix(struct setup *s, struct postfix_plan *p, struct
 	if (!add_retired_settings(s, p, record, why))
 		return false;
 	for (struct postfix_setting *x = p->at; x < p->at + p->count; x++) {
-		const char *preset = listed_value(s, presets, x->name);
+		const char *preset = postfix_listed_value(s, presets, x->name);
 
 		if (!is_postfix_service(x))
-			x->present = listed_value(s, own, x->name) != NULL ? listed_value(s, own, x->name) : preset;
+			x->present = postfix_listed_value(s, own, x->name) != NULL
+			                     ? postfix_listed_value(s, own, x->name)
+			                     : preset;
 		else if ((x->present = setup_run(s, SETUP_ARGS("postconf", "-M", x->name), NULL, why)) == NULL)
 			return false;
 		else if (x->present[0] == '\0')
 			x->present = NULL;
-		x->recorded = listed_value(s, arena_str(&s->arena, record), x->name);
+		x->recorded = postfix_listed_value(s, arena_str(&s->arena, record), x->name);
 		x->action = choose_postfix_action(s, x, preset, x->recorded);
 	}
 	return true;
@@ -287,7 +292,7 @@ static bool add_postfix_names(struct setup *s, struct postfix_plan *p, const cha
 	                                                              .action = SETUP_UPDATE },
 	                                    why))
 		return false;
-	return (is_same_value(s, local, others) && !(renames && strcmp(public_name, domain) == 0)) ||
+	return (postfix_values_equal(s, local, others) && !(renames && strcmp(public_name, domain) == 0)) ||
 	       add_postfix_setting(p,
 	                           (struct postfix_setting){ .name = "mydestination",
 	                                                     .wanted = others,
@@ -466,7 +471,7 @@ static const char *replaced_postfix_service(struct setup *s, const struct postfi
 		return NULL;
 	if (postfix_setting_changes(s, x))
 		return x->present;
-	return is_same_value(s, x->recorded, x->wanted) ? NULL : x->recorded;
+	return postfix_values_equal(s, x->recorded, x->wanted) ? NULL : x->recorded;
 }
 
 static enum postfix_step postfix_step_of(struct setup *s, const struct postfix_plan *p, const struct postfix_setting *x)
@@ -591,11 +596,31 @@ static bool edit_postfix_after_reload(struct setup *s, const struct postfix_plan
 	return true;
 }
 
+static bool build_site_tables(struct setup *s, const struct postfix_plan *p, struct fault *why)
+{
+	for (const struct postfix_setting *x = p->at; x < p->at + p->count; x++) {
+		if (x->is_sites && !program_settings_build_tables(s, x->name, x->wanted, why))
+			return false;
+	}
+	return true;
+}
+
+static bool check_site_parameters(struct setup *s, const struct postfix_plan *p, struct fault *why)
+{
+	for (const struct postfix_setting *x = p->at; x < p->at + p->count; x++) {
+		if (x->is_sites && !is_postfix_service(x) && postfix_setting_changes(s, x) &&
+		    !program_settings_check_used(s, x->name, why))
+			return false;
+	}
+	return true;
+}
+
 bool setup_postfix_apply(struct setup *s, const struct postfix_plan *p, struct fault *why)
 {
-	if (!mark_changed_interfaces(s, p, why) || !edit_postfix_file(s, p, POSTFIX_PARAMETERS, why) ||
-	    !edit_postfix_file(s, p, POSTFIX_SERVICES, why) || !site_resolver_apply(s, p->has_clients, why) ||
-	    !edit_postfix_after_reload(s, p, why) || !record_postfix_settings(s, p, why) || !reload_postfix(s, p, why))
+	if (!build_site_tables(s, p, why) || !mark_changed_interfaces(s, p, why) ||
+	    !edit_postfix_file(s, p, POSTFIX_PARAMETERS, why) || !edit_postfix_file(s, p, POSTFIX_SERVICES, why) ||
+	    !site_resolver_apply(s, p->has_clients, why) || !edit_postfix_after_reload(s, p, why) ||
+	    !record_postfix_settings(s, p, why) || !check_site_parameters(s, p, why) || !reload_postfix(s, p, why))
 		return false;
 	setup_unit_print_state(s, "postfix");
 	return true;

@@ -29,7 +29,6 @@
 #define SETUP_HTTP_BEHIND_PROXY "127.0.0.1:2580"
 #define SETUP_PROGRAM_LIST INSTALLED_DIR "/mail-programs"
 #define SETUP_WEBMAIL_STATUS "127.0.0.1:2581"
-#define SETUP_MAX_ATTACHMENTS "35500000" /* which fit into NEW_SITE_MAX_MESSAGE in base64, beside a text */
 #define SETUP_POSTFIX_FILE "postfix.settings"
 #define SETUP_PUBLIC_DIR INSTALLED_DIR "/public"
 #define SETUP_ACME_DIR "/var/lib/roost-acme"
@@ -75,6 +74,9 @@ struct setup {
 	bool awaits_nothing; /* the daemons cannot serve before the command's next step */
 	/* Called when this host has passed all checks, before its first file changes. May be NULL. */
 	bool (*before_install)(struct setup *s, struct fault *why);
+	/* Called when everything on this host runs, as a further check. May be NULL. */
+	bool (*after_start)(struct setup *s, struct fault *why);
+	bool has_begun_install, has_started; /* how far this run has come on this host */
 
 	/* The plan. Hosts are names in lower case, or addresses in their shortest form without brackets. */
 	struct setup_list hosts, mupdates, frontends, servers, public_names;
@@ -101,6 +103,12 @@ struct setup {
 	struct setup_list spf_includes;
 	const char *privileged_networks; /* besides the hosts, each after a space; NULL: logins are not restricted */
 	size_t old_hosts, old_frontends, old_servers; /* how many of each an earlier run has had */
+
+	/* site_settings.h's. */
+	struct site_settings *settings;
+	bool changes_settings; /* a command of `roost config`, which also merges them into the hosts' edited folders */
+	bool keeps_key_edits;  /* it continues although an edit of its keys wins on a host */
+	const struct cli_daemon *daemons; /* if it is set, they check each host's files before anything is written */
 
 	/* site_hosts.h's. */
 	json_t *host_table, *revision;
@@ -210,6 +218,7 @@ struct setup_file {
 		merged;    /* CONTENT with the operator's changes, from setup_folder_compare(); empty: there are none */
 	const char *path;  /* of another program's file outside the folder; NULL: it is in the folder */
 	const char *group; /* that alone may read it; NULL: the folder's, or everybody for a file at PATH */
+	bool is_from_settings; /* site_files.h's; the operator's version of it always stays */
 };
 
 /* What a folder is to hold. */
@@ -217,7 +226,7 @@ struct setup_folder {
 	const char *path;
 	bool has_group; /* the daemons read by GROUP; otherwise secrets are for the owner alone */
 	gid_t group;
-	struct setup_file files[2 * SETUP_HOST_MEMBERS_MAX + 88];
+	struct setup_file files[2 * SETUP_HOST_MEMBERS_MAX + 140];
 	size_t count;
 };
 
@@ -255,11 +264,19 @@ const struct setup_file *setup_folder_find(const struct setup_folder *f, const c
 /* The content that FILE has after setup_folder_write(), which may be the operator's version. */
 bool setup_file_outcome(struct setup *s, const struct setup_folder *f, const struct setup_file *file,
                         struct bytes *content_r, struct fault *why);
-/* The same for a configuration, which lives in the arena. That of a login process lacks its frontend's keys. */
+/* Whether the last run has offered FILE with the same content. */
+bool setup_was_offered(struct setup *s, const struct setup_folder *f, const struct setup_file *file);
+/* The configuration that PATH would have with the content TEXT. It lives in the arena. That of a login process lacks
+ * its frontend's keys. */
+const struct config *setup_parse_config(struct setup *s, struct bytes text, const char *path, struct fault *why);
+/* The same for the content that FILE has after setup_folder_write(). */
 const struct config *setup_file_config(struct setup *s, const struct setup_folder *f, const struct setup_file *file,
                                        struct fault *why);
 
-/* setup_configs.c: fill F with all that HOST needs. */
+/* setup_configs.c */
+
+bool setup_has_admin_conf(const struct setup *s, const char *host);
+/* Fill F with all that HOST needs. */
 bool setup_fill_folder(struct setup *s, const char *host, struct setup_folder *f, struct fault *why);
 
 /* setup_mail_files.c: add the files for Postfix and the other programs to the folder of a frontend's HOST. */

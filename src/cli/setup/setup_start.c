@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "program_settings.h"
 #include "setup_copies.h"
 #include "site_address.h"
 #include "site_programs.h"
@@ -75,7 +76,7 @@ static bool examine_mail_programs(struct setup *s, struct host_start *h, struct 
 {
 	const struct setup_file *file = setup_folder_find(&h->folder, SETUP_POSTFIX_FILE);
 	const char *domain, *public_name;
-	struct bytes settings;
+	struct bytes settings, own;
 
 	if (file == NULL || h->count == 0)
 		return true;
@@ -84,7 +85,8 @@ static bool examine_mail_programs(struct setup *s, struct host_start *h, struct 
 	if (domain == NULL || public_name == NULL)
 		return fault_set(why, FAULT_CLIENT, "frontend.conf needs defaultdomain and public_name for Postfix");
 	if (!setup_has_postfix(s, why) || !site_smarthost_check(&h->folder, why) ||
-	    !setup_file_outcome(s, &h->folder, file, &settings, why))
+	    !setup_file_outcome(s, &h->folder, file, &settings, why) ||
+	    !program_settings_of_postfix(s, &h->folder, &own, why))
 		return false;
 	if (setup_unit_is(s, "is-enabled", OPENDKIM_UNIT)) {
 		h->replaces_opendkim = setup_find_program(s, "rspamd") != NULL;
@@ -94,8 +96,9 @@ static bool examine_mail_programs(struct setup *s, struct host_start *h, struct 
 			                                         ? " $copy_milter"
 			                                         : ""));
 	}
-	settings = bytes_of(arena_printf(&s->arena, "%s%.*s", site_ipv6_settings(s, h->daemons[h->count - 1].config),
-	                                 BYTES_FMT(settings)));
+	settings = bytes_of(arena_printf(&s->arena, "%s%.*s\n%.*s",
+	                                 site_ipv6_settings(s, h->daemons[h->count - 1].config), BYTES_FMT(settings),
+	                                 BYTES_FMT(own)));
 	return (h->postfix = setup_postfix_plan(s, settings, domain, public_name, why)) != NULL;
 }
 
@@ -189,8 +192,8 @@ static void compare_size_limits(struct setup *s, const struct config *frontend)
 
 	if (bytes_to_u64(bytes_of(text), UINT64_MAX, &limit) && (limit == 0 || limit > own))
 		(void)printf("warning: Postfix accepts larger messages (message_size_limit = %s) than Roost "
-		             "(maxmessagesize: %" PRIu64 "), so they are bounced. Lower the first, or raise the second "
-		             "on all frontends and backends.\n",
+		             "(maxmessagesize: %" PRIu64 "), so they are bounced. `roost config set maxmessagesize` "
+		             "sets both.\n",
 		             text, own);
 }
 
@@ -342,8 +345,10 @@ bool setup_start(struct setup *s, const char *from, struct fault *why)
 		preview_host(s, &h);
 		return true;
 	}
-	if (!call_before_install(s, &h, why) || !install_host_files(s, &h, why) ||
-	    !site_address_retire(s, &h.folder, why))
+	if (!call_before_install(s, &h, why))
+		return false;
+	s->has_begun_install = true;
+	if (!install_host_files(s, &h, why) || !site_address_retire(s, &h.folder, why))
 		return false;
 	site_public_install(s, &h.folder);
 	if (!start_host_units(s, &h, why) || !site_public_schedule(s, &h.folder, why))
@@ -353,5 +358,5 @@ bool setup_start(struct setup *s, const char *from, struct fault *why)
 	if (!await_host(s, &h, why))
 		return false;
 	webmail_carry_over(s, &h.folder);
-	return true;
+	return s->after_start == NULL || s->after_start(s, why);
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "command.h"
+#include "settings_change.h"
 #include "setup_apply.h"
 #include "site_hosts.h"
 
@@ -29,6 +30,14 @@ static bool check_is_on_site(struct fault *why)
 
 enum host_action { HOST_ADD, HOST_REPLACE, HOST_RENAME, HOST_REMOVE, HOST_MAINTAIN, HOST_ALONE };
 
+/* The new host's invitation then has them. */
+static bool adopt_edits_if(bool has_new_host, const struct setup *options)
+{
+	if (has_new_host)
+		settings_adopt_agreed_edits(options);
+	return has_new_host;
+}
+
 static bool run_host_change(const struct args *a, struct fault *why)
 {
 	const struct setup options = host_options(a);
@@ -37,9 +46,9 @@ static bool run_host_change(const struct args *a, struct fault *why)
 		return false;
 	switch ((enum host_action)a->command->action) {
 	case HOST_ADD:
-		return hosts_add(&options, a->operands, args_has(a, "--arbiter"), why);
+		return adopt_edits_if(hosts_add(&options, a->operands, args_has(a, "--arbiter"), why), &options);
 	case HOST_REPLACE:
-		return hosts_replace(&options, a->operands[0], a->operands[1], why);
+		return adopt_edits_if(hosts_replace(&options, a->operands[0], a->operands[1], why), &options);
 	case HOST_RENAME:
 		return hosts_rename(&options, a->operands[0], why);
 	case HOST_REMOVE:

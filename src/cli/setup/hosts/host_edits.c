@@ -10,6 +10,7 @@
 #include "setup_backends.h"
 #include "site_hosts.h"
 #include "site_roles.h"
+#include "site_settings.h"
 
 #define HOST_FOLDER_DEPTH 2
 
@@ -103,6 +104,8 @@ static bool rename_planned_host(struct setup *s, const char *old, const char *ne
 	replace_in_list(&s->mupdates, old, new);
 	for (struct setup_member *m = s->members; m < s->members + s->member_count; m++)
 		m->host = strcmp(m->host, old) == 0 ? new : m->host;
+	if (!site_settings_move_host(s, old, new, why))
+		return false;
 	if (!setup_exists(host_folder_path(s, old)))
 		return true;
 	return store_remove_tree(host_folder_path(s, new), HOST_FOLDER_DEPTH, why) &&
@@ -152,7 +155,7 @@ bool host_edit_remove(struct setup *s, const char *host, struct fault *why)
 	}
 	replace_in_list(&s->mupdates, host, successor);
 	s->departed.at[s->departed.count++] = host;
-	return true;
+	return site_settings_move_host(s, host, NULL, why);
 }
 
 bool host_has_mail_role(const struct setup *s, const char *host)

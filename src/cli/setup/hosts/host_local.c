@@ -7,6 +7,7 @@
 #include "clock.h"
 #include "file.h"
 #include "site_address.h"
+#include "site_files.h"
 #include "site_hosts.h"
 #include "site_programs.h"
 
@@ -32,6 +33,13 @@ static const char *revision_effect(struct setup *s)
 	return plan_files_effect(s, json_object_get(s->revision, "files"));
 }
 
+static const char *revision_settings(struct setup *s)
+{
+	const struct bytes text = json_get_bytes(json_object_get(s->revision, "files"), SITE_SETTINGS_FILE);
+
+	return text.n > 0 ? site_files_stored_name(s, text) : "";
+}
+
 bool host_has_applied(struct setup *s)
 {
 	return host_state_is(s, "applied", revision_effect(s));
@@ -39,7 +47,16 @@ bool host_has_applied(struct setup *s)
 
 bool host_note_applied(struct setup *s, struct fault *why)
 {
-	return s->revision == NULL || set_host_state(s, "applied", revision_effect(s), why);
+	if (s->revision == NULL)
+		return true;
+	if (!set_host_state(s, "settings", revision_settings(s), why))
+		return false;
+	return set_host_state(s, "applied", revision_effect(s), why);
+}
+
+bool host_lacks_settings(struct setup *s)
+{
+	return !host_has_applied(s) && !host_state_is(s, "settings", revision_settings(s));
 }
 
 bool host_forget_applied(struct setup *s, struct fault *why)

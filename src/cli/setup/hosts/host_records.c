@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "clock.h"
+#include "settings_trial.h"
 #include "site_hosts.h"
 
 #define MAX_HOST_ADDRESSES 16
@@ -79,6 +80,7 @@ static bool write_own_report(void *arg, struct registry_txn *t, struct fault *wh
 	}
 	registry_set_text(record, "key", key);
 	registry_set_number(record, "fetched", plan_serial(s));
+	settings_describe_known_keys(s, record);
 	if (host_has_applied(s))
 		registry_set_number(record, "serial", plan_serial(s));
 	registry_set_text(record, "error", bytes_of(r->error));

@@ -8,12 +8,16 @@
 #include "clock.h"
 #include "file.h"
 #include "http_get.h"
+#include "local_edits.h"
+#include "settings_trial.h"
+#include "settings_view.h"
 #include "setup_apply.h"
 #include "site_hosts.h"
 #include "thread.h"
 
 #define PLAN_POLL_MS 2000
 #define FULL_ROUND_MS 10000
+#define EDITS_ROUND_MS 60000
 #define APPLY_RETRY_MS 30000
 #define ADMISSION_ASK_MS 1500
 #define MAX_ASKED_HOSTS 4
@@ -26,9 +30,10 @@ struct follower {
 	uint64_t seen_serial;   /* in site/hosts */
 	uint64_t next_round_ms; /* even if that stays the same */
 	uint64_t prepared_serial, failed_serial, retry_ms;
-	struct fault failure; /* of the last attempt to apply FAILED_SERIAL */
-	unsigned refusals;    /* in successive rounds */
-	uint64_t resume_ms;   /* until then, a paused host waits for its partner's plan */
+	uint64_t next_edits_ms, viewed_serial; /* of the last search for edits, and of the console's view */
+	struct fault failure;                  /* of the last attempt to apply FAILED_SERIAL */
+	unsigned refusals;                     /* in successive rounds */
+	uint64_t resume_ms;                    /* until then, a paused host waits for its partner's plan */
 	char printed[FAULT_WHAT_MAX];
 	bool is_finished;
 };
@@ -214,17 +219,42 @@ static bool read_followed_plan(struct setup *s, struct fault *why)
 	return setup_plan_read(s, why) && setup_plan_settle(s, why);
 }
 
-static bool work_in_turn(struct setup *s, struct fault *why)
+/* S itself reads the plan only when it applies it. */
+static void note_local_edits(struct setup *s, bool records)
+{
+	struct setup copy = follower_setup();
+
+	copy.revision = s->revision;
+	if (setup_plan_read(&copy, NULL) && (!records || local_edits_record(&copy, NULL)))
+		settings_view_install(&copy);
+	setup_close(&copy);
+}
+
+static bool publish_own_changes(struct setup *s, struct fault *why)
 {
 	bool has_changes;
 
-	if (!plan_pull(s, why) || !find_own_changes(s, &has_changes, why) ||
-	    (has_changes && !plan_publish(s, plan_summary(s), why)))
+	note_local_edits(s, true);
+	if (!find_own_changes(s, &has_changes, why))
+		return false;
+	return !has_changes || plan_publish(s, plan_summary(s), why);
+}
+
+/* The command that waits for this host reads its edits as soon as it has applied the revision. */
+static bool work_in_turn(struct setup *s, struct fault *why)
+{
+	if (!plan_pull(s, why) || !publish_own_changes(s, why))
 		return false;
 	if (plan_retires_this_host(s) || (host_has_applied(s) && !is_conversion_due(s)))
 		return true;
-	return read_followed_plan(s, why) &&
-	       (host_has_applied(s) ? site_convert_directory(s, why) : site_apply(s, why));
+	if (!read_followed_plan(s, why))
+		return false;
+	if (host_has_applied(s))
+		return site_convert_directory(s, why);
+	if (!settings_trial_apply(s, why))
+		return false;
+	(void)publish_own_changes(s, &(struct fault){ 0 }); /* the next round repeats it */
+	return true;
 }
 
 /* Nobody can grant the turn to the host that has yet to start the directory. */
@@ -261,6 +291,13 @@ static bool follow_revision(struct setup *s, struct follower *f, struct fault *w
 	}
 	if (f->failed_serial != plan_serial(s) && !host_has_applied(s))
 		host_report(s, NULL);
+	if (clock_mono_ms() >= f->next_edits_ms) {
+		f->next_edits_ms = clock_mono_ms() + EDITS_ROUND_MS;
+		note_local_edits(s, true);
+	} else if (f->viewed_serial != plan_serial(s)) {
+		note_local_edits(s, false);
+	}
+	f->viewed_serial = plan_serial(s);
 	if (!yield_directory(s, why) || !find_own_changes(s, &has_changes, why) || !prepare_folders(s, f, why))
 		return false;
 	if (!has_changes && host_has_applied(s) && !is_conversion_due(s))
@@ -357,6 +394,12 @@ void host_service_run(void)
 	}
 }
 
+/* Applying the revision starts the paused units. This service may also have been restarted on a host that serves. */
+static bool must_await_settings(struct setup *s)
+{
+	return host_lacks_settings(s) && !s->lacks_directory && !setup_unit_is(s, "is-active", "roost-frontend");
+}
+
 /* While the directory is locked, setup itself is starting this service. */
 void host_service_check(void)
 {
@@ -372,6 +415,8 @@ void host_service_check(void)
 			(void)host_leave_old_directory(&s, &why);
 		} else if (s.lacks_directory && must_pause_at_boot(&s)) {
 			pause_serving(&s);
+		} else if (must_await_settings(&s)) {
+			host_pause(&s);
 		}
 	}
 	setup_close(&s);

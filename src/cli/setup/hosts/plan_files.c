@@ -18,6 +18,8 @@
 #define UNSHARED_FILES "private/finished " PLAN_KEY_FILE
 /* They record steps that are done, and change no host's files. */
 #define MARKER_FILES "private/backed-up private/converted private/dkim.imported"
+/* A stored file has an effect only through the setting that has its digest. */
+#define SETTINGS_RECORD_FILES "private/edits/* private/files/* private/settings.previous private/settings.failure"
 
 struct plan_collection {
 	struct setup *setup;
@@ -171,7 +173,7 @@ const char *plan_files_effect(struct setup *s, json_t *files)
 	char *text;
 
 	json_object_foreach (files, name, value) {
-		if (!bytes_has_word(BYTES_LIT(MARKER_FILES), bytes_of(name)))
+		if (!setting_key_matches(MARKER_FILES " " SETTINGS_RECORD_FILES, name))
 			(void)json_object_set(effective, name, value);
 	}
 	text = json_dumps(effective, JSON_COMPACT | JSON_SORT_KEYS);

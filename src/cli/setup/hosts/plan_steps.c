@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "settings_trial.h"
 #include "setup_apply.h"
 #include "site_hosts.h"
 
@@ -26,7 +27,7 @@ static enum step_result run_step(struct setup *s, plan_step_fn *fn, const void *
 	} else {
 		result = fn(s, request, why);
 	}
-	if (result > STEP_DONE && !(setup_plan_settle(s, why) && site_apply(s, why)))
+	if (result > STEP_DONE && !(setup_plan_settle(s, why) && settings_trial_apply(s, why)))
 		result = STEP_FAILED;
 	if (result == STEP_FAILED && plan_serial(s) == serial && (after = plan_files_read(s, NULL)) != NULL)
 		(void)plan_files_merge(s, after, before, &(const char *){ NULL }, NULL);

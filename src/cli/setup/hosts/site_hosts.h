@@ -108,6 +108,8 @@ bool hosts_await_plan(struct setup *s, struct fault *why);
 
 bool host_has_applied(struct setup *s);
 bool host_note_applied(struct setup *s, struct fault *why);
+/* Whether the revision has other settings than this host has applied. */
+bool host_lacks_settings(struct setup *s);
 /* Before the first change: a run that fails halfway has applied neither revision. */
 bool host_forget_applied(struct setup *s, struct fault *why);
 /* Run HOST_SERVICE, unless the site has no use for it. */

@@ -1,5 +1,6 @@
 /* program_table.c - one row for each program that setup configures beside Postfix. */
 #include "site_address.h"
+#include "site_files.h"
 
 #define RSPAMD_DIR "/etc/rspamd/"
 #define RSPAMD_TMPFILES "/etc/tmpfiles.d/roost-filter.conf"
@@ -16,8 +17,22 @@ static bool reload_units(struct setup *s, const struct site_program *p, struct f
 	       setup_run(s, SETUP_ARGS("systemctl", "daemon-reload"), NULL, why) != NULL;
 }
 
+/* The running Rspamd continues if it could not start with the site's files. */
+static bool check_rspamd_settings(struct setup *s, const struct site_program *p, struct fault *why)
+{
+	bool has_settings = false;
+
+	for (const char *const *path = site_files_installed(s); *path != NULL; path++)
+		has_settings |= site_files_is_rspamds(*path);
+	if (!has_settings || !setup_unit_is_marked(s, p->unit))
+		return true;
+	return setup_run(s, SETUP_ARGS("rspamadm", "configtest"), NULL, why) != NULL;
+}
+
 static bool prepare_rspamd(struct setup *s, const struct site_program *p, struct fault *why)
 {
+	if (!check_rspamd_settings(s, p, why))
+		return false;
 	return setup_run(s, SETUP_ARGS("systemd-tmpfiles", "--create", RSPAMD_TMPFILES), NULL, why) != NULL &&
 	       reload_units(s, p, why);
 }

@@ -1,8 +1,10 @@
 /* program_templates.c - makes the files of other programs from the templates that are compiled in. */
+#include <inttypes.h>
 #include <string.h>
 
 #include "embedded.h"
 #include "file.h"
+#include "program_settings.h"
 #include "setup_mx.h"
 #include "site_programs.h"
 
@@ -18,12 +20,13 @@ static const char *template_variable(struct setup *s, struct bytes name, const c
 		{ "FRONTEND_GROUP", s->roles == SETUP_ROLES_SEPARATE ? "roost-frontend" : "roost" },
 		{ "HOST", host },
 		{ "HTTP_BEHIND_PROXY", SETUP_HTTP_BEHIND_PROXY },
-		{ "MAX_ATTACHMENTS", SETUP_MAX_ATTACHMENTS },
-		{ "MAX_MESSAGE", NEW_SITE_MAX_MESSAGE },
+		{ "MAX_ATTACHMENTS", arena_printf(&s->arena, "%" PRIu64, program_settings_max_attachments(s, host)) },
+		{ "MAX_MESSAGE", arena_printf(&s->arena, "%" PRIu64, program_settings_max_message(s, host)) },
 		{ "MTA_LOGINS", SETUP_MTA_LOGINS },
 		{ "MX_NAME", setup_is_address(setup_mx_name(s, host)) ? "$myhostname" : setup_mx_name(s, host) },
 		{ "PUBLIC_NAME", s->public_names.at[0] },
 		{ "SOCKETMAP", SETUP_SOCKETMAP },
+		{ "USUAL_MAX_MESSAGE", NEW_SITE_MAX_MESSAGE },
 		{ "WEBMAIL_STATUS", SETUP_WEBMAIL_STATUS },
 	};
 

@@ -11,6 +11,5 @@ layer_sources += files(
   'site_preview.c',
   'site_public.c',
   'site_resolver.c',
-  'site_settings.c',
   'site_smarthost.c',
 )

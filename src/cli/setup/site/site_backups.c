@@ -208,9 +208,7 @@ void site_backups_add_keys(struct setup *s, const struct setup_member *m, struct
 	if (!s->has_encrypted_backups || (s->backup_storage == NULL && local == NULL))
 		return;
 	buffer_add_str(to, "\n# Encrypted backups. `roost setup --backups FILE` chooses another storage.\n");
-	if (s->backup_storage != NULL)
-		buffer_add_str(to, s->backup_storage);
-	else
+	if (s->backup_storage == NULL) /* otherwise the storage is among the settings */
 		add_local_keys(s, m, to);
 	if (s->backup_public_key != NULL)
 		buffer_addf(to, "backup_public_key: %s\n", s->backup_public_key);

@@ -1,10 +1,12 @@
-/* site_merge.c - combines the operator's changes to a daemon's configuration with setup's. The programs around a site
- * need the keys that setup adds, so keeping an edited file as it is would stop mail. */
+/* site_merge.c - combines the operator's changes to a file with setup's. The programs around a site need the keys that
+ * setup adds, so keeping an edited file as it is would stop mail. */
 #include "site_merge.h"
 
 #include <string.h>
 
+#include "config_lines.h"
 #include "config_proposed.h"
+#include "site_settings.h"
 #include "words.h"
 
 /* The line of TEXT that sets KEY, without its end. It is empty if there is none. */
@@ -14,7 +16,7 @@ static struct bytes line_of_key(struct bytes text, struct bytes key)
 		const struct bytes line = bytes_sub(text, 0, bytes_find(text, '\n'));
 
 		if (bytes_find(line, ':') < line.n &&
-		    bytes_equal(bytes_trim(bytes_sub(line, 0, bytes_find(line, ':'))), key))
+		    bytes_equal_nocase(bytes_trim(bytes_sub(line, 0, bytes_find(line, ':'))), key))
 			return line;
 		text = bytes_from(text, line.n + (line.n < text.n));
 	}
@@ -24,6 +26,7 @@ static struct bytes line_of_key(struct bytes text, struct bytes key)
 struct merge {
 	struct setup *s;
 	struct bytes base, next, result;
+	const struct config *own; /* the operator's version with its included files; NULL: it is not valid */
 	bool has_added;
 };
 
@@ -35,10 +38,19 @@ static void append_merged_line(struct merge *m, struct bytes line)
 	m->has_added = true;
 }
 
+/* TEXT with WITH in the place of its part PART. */
+static struct bytes replace_part(struct setup *s, struct bytes text, struct bytes part, struct bytes with)
+{
+	const size_t at = (size_t)(part.p - text.p);
+
+	return bytes_of(arena_printf(&s->arena, "%.*s%.*s%.*s", BYTES_FMT(bytes_sub(text, 0, at)), BYTES_FMT(with),
+	                             BYTES_FMT(bytes_from(text, at + part.n))));
+}
+
 /* The line OWN with the words that setup has added to BASE in NEXT, and without those that it has removed. */
 static struct bytes merge_words(struct merge *m, struct bytes base, struct bytes own, struct bytes next)
 {
-	const char *line = "admin_networks:";
+	const char *line = arena_str(&m->s->arena, bytes_sub(next, 0, bytes_find(next, ':') + 1));
 	struct bytes word;
 
 	for (struct bytes rest = bytes_from(next, bytes_find(next, ':') + 1); words_next(&rest, &word);) {
@@ -52,26 +64,56 @@ static struct bytes merge_words(struct merge *m, struct bytes base, struct bytes
 	return bytes_of(line);
 }
 
-/* False: both have changed KEY. If both have added it, the operator's value stays, as does their certificate. */
-static bool merge_key(struct merge *m, struct bytes key)
+/* The line "KEY: VALUE" as a daemon reads LINE, without a remark or further spaces. */
+static struct bytes plain_line(struct merge *m, const char *key, struct bytes line)
 {
-	const struct bytes base = line_of_key(m->base, key), own = line_of_key(m->result, key);
-	struct bytes next = line_of_key(m->next, key);
+	const char *written;
 
-	if (bytes_equal(base, next) || bytes_equal(bytes_trim(own), next))
+	if (line.n == 0)
+		return line;
+	written = arena_str(&m->s->arena, bytes_trim(bytes_from(line, bytes_find(line, ':') + 1)));
+	return bytes_of(arena_printf(&m->s->arena, "%s: %s", key, setting_read_value(m->s, key, written)));
+}
+
+static bool comes_from_settings(struct merge *m, struct bytes text, const char *key)
+{
+	const struct bytes settings = bytes_from(text, bytes_search(text, BYTES_LIT(SETTINGS_HEADING)));
+	const char *removal = arena_printf(&m->s->arena, "\n# %s ", key);
+
+	return line_of_key(settings, bytes_of(key)).n > 0 || bytes_search(settings, bytes_of(removal)) < settings.n;
+}
+
+/* An included file or a name of Cyrus may set it. */
+static bool is_set_by_other_line(const struct merge *m, const char *key)
+{
+	for (const struct config_line *l = m->own != NULL ? config_first_line(m->own) : NULL; l != NULL; l = l->next) {
+		if (l->verdict != CONFIG_COMMENT && bytes_equal_nocase_str(bytes_of(l->name), key))
+			return true;
+	}
+	return false;
+}
+
+/* False: both have changed KEY. The operator's value stays if both have added it, if it is their certificate, and if
+ * setup's is only a setting. */
+static bool merge_key(struct merge *m, const char *key)
+{
+	const struct bytes own_line = line_of_key(m->result, bytes_of(key)), own = plain_line(m, key, own_line);
+	const struct bytes base = plain_line(m, key, line_of_key(m->base, bytes_of(key)));
+	struct bytes next_line = line_of_key(m->next, bytes_of(key));
+	const struct bytes next = plain_line(m, key, next_line);
+
+	if (bytes_equal(base, next) || bytes_equal(own, next))
 		return true;
-	if (base.n == 0 && own.n == 0)
-		append_merged_line(m, next);
+	if (base.n == 0 && own.n == 0 && !is_set_by_other_line(m, key))
+		append_merged_line(m, next_line);
 	if (base.n == 0)
 		return true;
-	if (bytes_equal_str(key, "admin_networks") && own.n > 0 && next.n > 0)
-		next = merge_words(m, base, own, next);
-	else if (!bytes_equal(bytes_trim(own), base))
-		return bytes_has_word(BYTES_LIT("tls_server_cert tls_server_key"), key);
-	m->result = bytes_of(arena_printf(&m->s->arena, "%.*s%.*s%.*s",
-	                                  BYTES_FMT(bytes_sub(m->result, 0, (size_t)(own.p - m->result.p))),
-	                                  BYTES_FMT(next),
-	                                  BYTES_FMT(bytes_from(m->result, (size_t)(own.p - m->result.p) + own.n))));
+	if (setting_adds_words(key) && own.n > 0 && next.n > 0)
+		next_line = merge_words(m, base, own, next);
+	else if (!bytes_equal(own, base))
+		return setting_key_matches("tls_server_cert tls_server_key", key) ||
+		       comes_from_settings(m, m->base, key) || comes_from_settings(m, m->next, key);
+	m->result = replace_part(m->s, m->result, own_line, next_line);
 	return true;
 }
 
@@ -79,8 +121,8 @@ static bool merge_keys_of(struct merge *m, struct bytes text)
 {
 	char *rest = arena_str(&m->s->arena, text);
 
-	for (const char *line; (line = strsep(&rest, "\n")) != NULL;) {
-		if (line[0] != '#' && strchr(line, ':') != NULL && !merge_key(m, bytes_make(line, strcspn(line, ":"))))
+	for (char *line; (line = strsep(&rest, "\n")) != NULL;) {
+		if (line[0] != '#' && strchr(line, ':') != NULL && !merge_key(m, strsep(&line, ":")))
 			return false;
 	}
 	return true;
@@ -90,13 +132,50 @@ bool site_merge(struct setup *s, const char *path, struct bytes base, struct byt
                 struct bytes *merged_r)
 {
 	struct merge m = { .s = s, .base = base, .next = next, .result = own };
-	struct config *c = merge_keys_of(&m, next) && merge_keys_of(&m, base)
-	                           ? config_read_proposed(m.result, path, &(struct fault){ 0 })
-	                           : NULL;
-	const bool is_merged = c != NULL;
 
-	config_free(&c);
-	if (is_merged)
-		*merged_r = m.result;
-	return is_merged;
+	m.own = setup_parse_config(s, own, path, NULL);
+	if (!merge_keys_of(&m, next) || !merge_keys_of(&m, base))
+		return false;
+	if (setup_parse_config(s, m.result, path, NULL) == NULL)
+		return false;
+	*merged_r = m.result;
+	return true;
+}
+
+/* The first line of TEXT that equals LINE. Its pointer is NULL if there is none. */
+static struct bytes find_equal_line(struct bytes text, struct bytes line)
+{
+	while (text.n > 0) {
+		const struct bytes candidate = bytes_cut(&text, '\n');
+
+		if (bytes_equal(candidate, line))
+			return candidate;
+	}
+	return (struct bytes){ 0 };
+}
+
+bool site_merge_lines(struct setup *s, struct bytes base, struct bytes own, struct bytes next, struct bytes *merged_r)
+{
+	while (base.n > 0 && next.n > 0) {
+		const struct bytes old = bytes_cut(&base, '\n'), new = bytes_cut(&next, '\n');
+		const struct bytes found = find_equal_line(own, old);
+
+		if (bytes_equal(old, new) || find_equal_line(own, new).p != NULL)
+			continue;
+		if (found.p == NULL || old.n == 0)
+			return false;
+		own = replace_part(s, own, found, new);
+	}
+	if (base.n > 0) {
+		const size_t at = bytes_search(own, base);
+
+		if (at == own.n)
+			return false;
+		own = replace_part(s, own, bytes_sub(own, at, base.n), BYTES_NONE);
+	}
+	if (next.n > 0 && bytes_search(own, BYTES_LIT("?>")) < own.n) /* PHP would print the new lines */
+		return false;
+	*merged_r = bytes_of(arena_printf(&s->arena, "%.*s%s%.*s", BYTES_FMT(own),
+	                                  bytes_ends(own, BYTES_LIT("\n")) ? "" : "\n", BYTES_FMT(next)));
+	return true;
 }

@@ -1,4 +1,4 @@
-/* site_merge.h - a three-way merge of configuration files, key by key. */
+/* site_merge.h - a three-way merge of configuration files, key by key or line by line. */
 #ifndef ROOST_CLI_SETUP_SITE_MERGE_H
 #define ROOST_CLI_SETUP_SITE_MERGE_H
 
@@ -11,5 +11,7 @@
  * or the result is not valid. */
 bool site_merge(struct setup *s, const char *path, struct bytes base, struct bytes own, struct bytes next,
                 struct bytes *merged_r);
+/* The same for another program's file, of which setup has changed single lines or the end. */
+bool site_merge_lines(struct setup *s, struct bytes base, struct bytes own, struct bytes next, struct bytes *merged_r);
 
 #endif

@@ -1,0 +1,18 @@
+layer_sources += files(
+  'cmd_settings.c',
+  'edits_adoption.c',
+  'local_edits.c',
+  'postfix_defaults.c',
+  'program_edits.c',
+  'program_settings.c',
+  'setting_keys.c',
+  'setting_places.c',
+  'settings_change.c',
+  'settings_check.c',
+  'settings_request.c',
+  'settings_trial.c',
+  'settings_view.c',
+  'site_files.c',
+  'site_settings.c',
+  'stored_files.c',
+)

@@ -94,6 +94,22 @@ def installed_image(packages, release="bookworm"):
     return root
 
 
+def upgrade_files(system, release):
+    """A folder with the sources.list, lists and archives with which a host of SYSTEM can upgrade to RELEASE without a mirror."""
+    folder = CACHE / f"{system.name}-to-{release}"
+    with locked(folder):
+        for name in "lists/partial", "archives/partial":
+            (folder / name).mkdir(parents=True, exist_ok=True)
+        (folder / "sources.list").write_text((system / "etc/apt/sources.list").read_text().replace("bookworm", release))
+        places = {"Dir": system, "Dir::Etc::sourcelist": folder / "sources.list", "Dir::State::lists": folder / "lists", "Dir::Cache": folder,
+                  "Dir::State::status": system / "var/lib/dpkg/status", "Dir::Log": folder}
+        apt = ["apt-get", "-y", "--no-install-recommends", "-oDebug::NoLocking=1", "-oAcquire::Languages=none",
+               *(f"-o{name}={path}" for name, path in places.items())]
+        run(*apt, "update")
+        run(*apt, "--download-only", "dist-upgrade", timeout=1800)
+    return folder
+
+
 @contextlib.contextmanager
 def in_network(netns):
     with open("/proc/thread-self/ns/net") as before, open(f"/run/netns/{netns}") as ours:
@@ -180,13 +196,20 @@ class Host:
         os.unlink(f"{self.disk}.img")
         run("mkfs.ext4", "-q", f"{self.disk}.img", "8G")
 
+    def upgrade(self, release):
+        """To the next RELEASE of Debian, without a reboot."""
+        files = upgrade_files(self.site.image, release)
+        for name, target in ("sources.list", "etc/apt/sources.list"), ("lists", "var/lib/apt/lists"), ("archives", "var/cache/apt/archives"):
+            run("cp", "-aT", files / name, self.root / target)
+        return self.sh("apt-get -y --no-install-recommends -o Dpkg::Options::=--force-confold dist-upgrade; apt-get clean", timeout=1800)
+
     def network(self):
         """Sockets that this thread makes meanwhile are this host's."""
         return in_network(self.netns)
 
-    def sh(self, script):
+    def sh(self, script, timeout=600):
         """Its output. Each command must succeed."""
-        return run("nsenter", "--all", f"--target={self.init}", "bash", "-eo", "pipefail", "-c", "cd\n" + script, env=OPERATOR).strip()
+        return run("nsenter", "--all", f"--target={self.init}", "bash", "-eo", "pipefail", "-c", "cd\n" + script, env=OPERATOR, timeout=timeout).strip()
 
     def fails(self, command):
         """The output of a command that must fail."""

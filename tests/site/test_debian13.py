@@ -1,4 +1,5 @@
-"""Debian 13, in folders from debootstrap: the Containerfile's steps, the package that they build, and some of the other tests."""
+"""Debian 13, in folders from debootstrap: the Containerfile's steps, the package that they build, some of the other tests, and the upgrade
+of a host from Debian 12."""
 import contextlib
 import os
 import re
@@ -16,9 +17,12 @@ import internet
 import scratch
 from container import children
 from debian_hosts import CACHE, run
-from packaged import UNITS, WITHOUT_DOMAIN, assert_has_once, deliver, follow, fresh_site, listed_packages, load, main_pid, master_and_replica, steps
+from front_door import CERTBOT, start_ca
+from packaged import (PASSWORD, UNITS, WITHOUT_DOMAIN, assert_has_once, blocks, copy_package, deliver, follow, fresh_site, listed_packages, load, main_pid,
+                      master_and_replica, package, steps)
 from quickstart import follow_quickstart
 from roost import ROOT, wait_for
+from webmail import logged_in
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can run debootstrap")
 RELEASE = "trixie"
@@ -95,3 +99,34 @@ def test_the_manual_works_on_hosts_with_systemd(builder, tmp_path):
 def test_the_quick_start_leads_to_a_public_site(builder, tmp_path):
     with contextlib.closing(internet.Site(tmp_path, RELEASE, builder.package)) as site:
         follow_quickstart(site)
+
+
+@pytest.mark.skipif(internet.own_release() != "bookworm", reason="the package must be for Debian 12")
+def test_a_site_serves_right_after_the_upgrade_from_debian_12(tmp_path):
+    with contextlib.closing(internet.Site(tmp_path, "bookworm")) as site:
+        start_ca(site)
+        site.add_first_host()
+        copy_package(site.host, package())
+        site.sh(f"""dpkg -i roost_*.deb; roost setup --domain example.org --user fred --webmail; echo '{PASSWORD}' | roost user passwd fred
+            echo '; my change' >>/etc/php/8.2/fpm/pool.d/roost-webmail.conf""")
+        site.confirm_key()
+        site.publish_domain("example.org")
+        site.sh(CERTBOT)
+
+        site.host.upgrade(RELEASE)
+        assert site.stored("fred", site.deliver("fred@example.org"))[0] == "INBOX"
+        logged_in(site, "fred")
+        assert site.sh("grep -l 'my change' /etc/php/*/fpm/pool.d/*") == "/etc/php/8.4/fpm/pool.d/roost-webmail.conf"
+
+        site.sh("sync")
+        site.host.cut_power()
+        site.host.boot()
+        site.sh("rm -r /etc/letsencrypt/{accounts,archive,live,renewal}")  # as after a restore, now with Debian 13's certbot
+        site.sh(blocks("upgrade.md", "Upgrade Debian")[1])
+        key = f"openssl x509 -noout -pubkey -serial -in /etc/roost/public/{internet.PUBLIC_NAME}/fullchain.pem"
+        before = site.sh(key)
+        site.sh("systemctl start roost-certificates; certbot renew -q --force-renewal --no-random-sleep-on-renew --preferred-profile tlsserver")
+        assert site.sh(key) != before and site.sh(key).split("serial")[0] == before.split("serial")[0]
+        assert "preferred_profile = tlsserver" in site.sh("cat /etc/roost/setup/private/*.acme")
+        assert site.provider.received("pat@example.net", site.submit("fred", "pat@example.net")).signers == ["example.org"]
+        site.host.until("roost status --check")

@@ -244,14 +244,16 @@ static bool add_retired_settings(struct setup *s, struct postfix_plan *p, struct
 static bool compare_with_postfix(struct setup *s, struct postfix_plan *p, struct fault *why)
 {
 	const char *own = setup_run(s, SETUP_ARGS("postconf", "-n"), NULL, why), *presets;
-	struct bytes record, main_cf;
+	struct bytes record = BYTES_NONE, main_cf;
 
 	if (own == NULL || (presets = setup_run(s, SETUP_ARGS("postconf", "-d"), NULL, why)) == NULL ||
 	    !setup_read(s, arena_printf(&s->arena, "%s/main.cf", p->dir), &main_cf, why))
 		return false;
 	/* postconf omits a parameter of our own to which no setting refers, so the file's lines follow its list. */
 	own = arena_printf(&s->arena, "%s\n%.*s", own, BYTES_FMT(main_cf));
-	(void)setup_read(s, POSTFIX_RECORD, &record, NULL);
+	/* A restore brings the record back, but a Postfix without this setting is not the one that it describes. */
+	if (listed_value(s, own, "virtual_transport") != NULL)
+		(void)setup_read(s, POSTFIX_RECORD, &record, NULL);
 	p->has_clients = p->is_running && record.n > 0;
 	if (!add_retired_settings(s, p, record, why))
 		return false;

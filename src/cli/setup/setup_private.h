@@ -346,6 +346,8 @@ const char *setup_find_program(struct setup *s, const char *name);
 /* Run ARGV with INPUT, which may be NULL, and return its trimmed output. NULL: it has failed, and WHY has its message.
  * The program "roost" is this executable. */
 const char *setup_run(struct setup *s, const char *const *argv, const char *input, struct fault *why);
+/* The same for the script NAME that is installed with this executable. */
+const char *setup_run_script(struct setup *s, const char *name, const char *option, struct fault *why);
 /* Pause briefly between two attempts. False, without WHY: the monotonic time END_MS has passed. */
 bool setup_pause_until(uint64_t end_ms);
 

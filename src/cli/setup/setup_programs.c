@@ -1,6 +1,7 @@
 /* setup_programs.c - runs the programs that setup needs, without a shell. Their input and output are files in memory,
  * so no pipe can fill up, and passwords appear neither on a disk nor in a command line. */
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -87,6 +88,19 @@ const char *setup_run(struct setup *s, const char *const *argv, const char *inpu
 	for (int i = 0; i < PROGRAM_STREAMS; i++)
 		file_close(&fds[i]);
 	return output;
+}
+
+const char *setup_run_script(struct setup *s, const char *name, const char *option, struct fault *why)
+{
+	char program[PATH_MAX] = "";
+
+	if (readlink("/proc/self/exe", program, sizeof(program) - 1) <= 0) {
+		(void)fault_set(why, FAULT_OPERATOR, "cannot find %s, because /proc is not mounted", name);
+		return NULL;
+	}
+	program[bytes_rfind(bytes_of(program), '/')] = '\0';
+	return setup_run(s, SETUP_ARGS("bash", arena_printf(&s->arena, "%s/../share/roost/%s", program, name), option),
+	                 NULL, why);
 }
 
 bool setup_pause_until(uint64_t end_ms)

@@ -339,6 +339,7 @@ bool setup_start(struct setup *s, const char *from, struct fault *why)
 {
 	struct host_start h = { 0 };
 
+	programs_follow_upgrades(s);
 	if (!examine_host(s, &h, from, why))
 		return false;
 	if (s->is_dry_run) {

@@ -5,6 +5,19 @@
 #include "clock.h"
 #include "site_programs.h"
 
+void programs_follow_upgrades(struct setup *s)
+{
+	const char *printed;
+	struct fault why;
+
+	if (s->is_dry_run || !setup_exists(INSTALLED_DIR "/" SETUP_POSTFIX_FILE))
+		return;
+	if ((printed = setup_run_script(s, "follow-upgrades", "--newest-php", &why)) == NULL)
+		(void)printf("warning: %s\n", why.what);
+	else if (printed[0] != '\0')
+		(void)printf("%s\n", printed);
+}
+
 static bool folder_has_program(const struct setup_folder *f, const struct site_program *p)
 {
 	return setup_folder_find(f, p->files[0].name) != NULL;

@@ -53,6 +53,8 @@ bool programs_prove(struct setup *s, struct fault *why);
 
 /* program_start.c */
 
+/* Before this host is examined: repair what an upgrade of Debian has left undone. A failure is printed. */
+void programs_follow_upgrades(struct setup *s);
 /* Give the files in F their places on this host, and drop those of programs that are not installed. MISSING_R gets a
  * warning for each such program, and for each version that was not tested. */
 void programs_place_files(struct setup *s, struct setup_folder *f, const char **missing_r);

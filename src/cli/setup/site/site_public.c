@@ -1,24 +1,12 @@
 /* site_public.c - gives a frontend's host the site's public certificates. The script deploy-certificate does the work,
  * because it is also certbot's hook. */
-#include <limits.h>
 #include <stdio.h>
-#include <unistd.h>
 
 #include "site_setup.h"
 
 const char *site_public_run(struct setup *s, const char *option, struct fault *why)
 {
-	char program[PATH_MAX] = "";
-
-	if (readlink("/proc/self/exe", program, sizeof(program) - 1) <= 0) {
-		(void)fault_set(why, FAULT_OPERATOR, "cannot find deploy-certificate, because /proc is not mounted");
-		return NULL;
-	}
-	program[bytes_rfind(bytes_of(program), '/')] = '\0';
-	return setup_run(s,
-	                 SETUP_ARGS("bash", arena_printf(&s->arena, "%s/../share/roost/deploy-certificate", program),
-	                            option),
-	                 NULL, why);
+	return setup_run_script(s, "deploy-certificate", option, why);
 }
 
 static bool has_stored_file(struct setup *s, const char *pattern)
@@ -44,17 +32,7 @@ void site_public_install(struct setup *s, const struct setup_folder *f)
 		(void)printf("%s\n", printed);
 }
 
-static bool frontend_has_other_hosts(void)
-{
-	struct config *frontend = config_read(INSTALLED_DIR "/frontend.conf", &(struct fault){ 0 });
-	struct bytes second;
-	const bool has = frontend != NULL && config_word(frontend, "admin_networks", 1, &second);
-
-	config_free(&frontend);
-	return has;
-}
-
-/* A single host needs certbot only after a restore, or when it gets an MX name of its own. */
+/* The timer also notices the failures of certbot, which the operator may begin to use at any time. */
 bool site_public_schedule(struct setup *s, const struct setup_folder *f, struct fault *why)
 {
 	bool uses_certbot;
@@ -65,7 +43,7 @@ bool site_public_schedule(struct setup *s, const struct setup_folder *f, struct 
 		(void)printf(
 			"warning: certbot is not installed. This host cannot renew the site's public certificates. "
 			"Run `apt-get install certbot`, and repeat this command.\n");
-	if (frontend_has_other_hosts() && !setup_unit_start(s, "start", "roost-certificates.timer", why))
+	if (!setup_unit_start(s, "start", "roost-certificates.timer", why))
 		return false;
 	return !(uses_certbot || has_stored_file(s, "*.public")) ||
 	       setup_run(s, SETUP_ARGS("systemctl", "start", "--no-block", "roost-certificates"), NULL, why) != NULL;

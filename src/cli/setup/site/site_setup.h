@@ -82,8 +82,8 @@ bool site_preview_confirm(struct fault *why);
 
 /* Run deploy-certificate with OPTION, and return its output. */
 const char *site_public_run(struct setup *s, const char *option, struct fault *why);
-/* Before the daemons start: install the setup directory's public certificates. Unless S follows the plan, also store
- * this host's there. A failure is printed. */
+/* Before the daemons start: install the setup directory's public certificates, and give Postfix and certbot those that
+ * this host has. Unless S follows the plan, also store this host's there. A failure is printed. */
 void site_public_install(struct setup *s, const struct setup_folder *f);
 /* After they have started: let this host obtain and renew its own, in the background. */
 bool site_public_schedule(struct setup *s, const struct setup_folder *f, struct fault *why);

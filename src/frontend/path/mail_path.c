@@ -120,8 +120,11 @@ static uint64_t run_and_publish_round(struct mail_path *p, uint64_t *retry_ms)
 	struct fault ignored;
 
 	/* This notices a filter that has lost its training. The round itself reports one that is down. */
-	if (r != NULL)
+	if (r != NULL) {
 		(void)lesson_port_check_filter(p->fe->config, NULL, &p->is_stopping, &ignored);
+		path_compare_certificates(p, r);
+		path_read_renewals(p, r);
+	}
 	if (p->is_stopping) {
 		path_round_free(&r);
 		return 0;

@@ -22,29 +22,38 @@ static const char *working_mx_address(const struct path_round *r)
 	return address;
 }
 
-void path_observe_certificate(struct mail_path *p)
+bool path_ask_certificate(struct mail_path *p, const char *scheme, const char *address, const char *name,
+                          uint64_t timeout_ms, struct buffer *chain)
 {
-	char name[FE_MX_NAME_SIZE];
-	const struct client_stream_options options = { .scheme = "smtp",
-		                                       .address = working_mx_address(p->round),
+	const struct client_stream_options options = { .scheme = scheme,
+		                                       .address = address,
 		                                       .helo_name = name,
 		                                       .tls = { .is_unverified = true },
 		                                       .examined_name = name,
-		                                       .open_timeout_ms = path_timeout_ms(p),
+		                                       .open_timeout_ms = timeout_ms,
 		                                       .is_cancelled = path_is_stopping,
 		                                       .arg = p };
-	struct buffer chain = { 0 };
-	struct client_stream *s;
+	struct client_stream *s = client_stream_new(&options);
+	const bool is_known = client_stream_examine(s, chain);
+	const bool needs_quit = chain->n > 0 && strcmp(scheme, "https") != 0;
 	struct bytes reply;
 
-	if (options.address == NULL || p->is_stopping || !fe_mx_name(name))
-		return;
-	s = client_stream_new(&options);
-	if (client_stream_examine(s, &chain))
-		fe_mx_observe(name, buffer_bytes(&chain));
 	client_stream_set_deadline(s, clock_mono_ms() + 1000);
-	if (chain.n > 0 && client_stream_write(s, BYTES_LIT("QUIT\r\n"), NULL))
+	if (needs_quit && client_stream_write(s, BYTES_LIT("QUIT\r\n"), NULL))
 		(void)client_stream_peek(s, &reply, NULL);
 	client_stream_free(&s);
+	return is_known;
+}
+
+void path_observe_certificate(struct mail_path *p)
+{
+	const char *address = working_mx_address(p->round);
+	struct buffer chain = { 0 };
+	char name[FE_MX_NAME_SIZE];
+
+	if (address == NULL || p->is_stopping || !fe_mx_name(name))
+		return;
+	if (path_ask_certificate(p, "smtp", address, name, path_timeout_ms(p), &chain))
+		fe_mx_observe(name, buffer_bytes(&chain));
 	buffer_fini(&chain);
 }

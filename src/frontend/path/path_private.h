@@ -23,8 +23,22 @@ struct path_part {
 	uint64_t epoch;             /* of that server */
 	enum path_state state;
 	char why[PATH_WHY_SIZE]; /* unless it has passed */
+	bool is_uninstalled;     /* its unit belongs to a version of the program that is no longer installed */
 	bool has_ever_passed;
 	uint64_t failing_since_ms; /* 0: its last check has not failed */
+};
+
+/* A port at which a program presents another certificate for NAME than the frontend. */
+struct path_mismatch {
+	const struct path_part *part;
+	const char *address, *name;
+	uint64_t since_ms;
+	bool is_confirmed;
+};
+
+/* A public certificate that this host has failed to renew. */
+struct path_renewal {
+	const char *name, *kind, *why;
 };
 
 struct path_round {
@@ -34,7 +48,10 @@ struct path_round {
 	uint64_t began_ms;
 	int64_t list_changed_us; /* the modification time of mail_programs_file */
 	uint64_t mta_size_limit; /* the largest that a port of Postfix offers; 0: unknown; UINT64_MAX: no limit */
-	bool has_lost_probe;     /* Postfix has accepted a probe, and has not delivered it */
+	struct path_mismatch *mismatches;
+	struct path_renewal *renewals;
+	size_t mismatch_count, renewal_count;
+	bool has_lost_probe; /* Postfix has accepted a probe, and has not delivered it */
 };
 
 /* What a master has answered to a probe. */
@@ -61,6 +78,7 @@ struct mail_path {
 	bool has_thread; /* on the home loop */
 	atomic_bool is_stopping;
 	atomic_bool has_list; /* without one, setup has started no program on this host, and nothing is reported */
+	size_t compared_certificate; /* the index of the one whose turn it is; on the thread of the rounds */
 
 	pthread_mutex_t lock; /* guards what follows, and the probes in the list */
 	pthread_cond_t changed;
@@ -79,6 +97,15 @@ bool path_is_stopping(void *arg);
 struct path_round *path_round_run(struct mail_path *p, const char *list);
 /* Sets *R to NULL; NULL is allowed. */
 void path_round_free(struct path_round **r);
+
+/* path_comparison.c: fill the mismatches of R, before it replaces the last round. This blocks for up to one timeout. */
+void path_compare_certificates(struct mail_path *p, struct path_round *r);
+/* Append the confirmed ones to a JSON object. */
+void path_mismatches_json(const struct path_round *r, struct buffer *to);
+
+/* path_renewals.c: the same for its renewals. */
+void path_read_renewals(const struct mail_path *p, struct path_round *r);
+void path_renewals_json(const struct path_round *r, struct buffer *to);
 
 /* path_programs.c: the checks block, and run concurrently. */
 
@@ -103,6 +130,8 @@ struct path_program {
 	const char *waits_on[2]; /* the names of programs without which this one cannot answer; may be NULL */
 	bool carries_probes;
 };
+/* Whether UNIT is that of a version of PHP that is no longer installed. */
+bool path_unit_is_uninstalled(const char *unit);
 /* NULL: NAME is not known. */
 const struct path_program *path_program_find(struct bytes name);
 

@@ -1,8 +1,10 @@
 /* path_programs.c - asks each program a question in its own protocol, because one that hangs still accepts
  * connections. No question changes anything, and only that for the root zone can leave the host. */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "alloc.h"
 #include "clock.h"
@@ -192,6 +194,18 @@ static const struct path_program path_programs[] = {
 	{ "php", "PHP", check_web_page, .waits_on = { "nginx" } },
 	{ "service-address", "The service address", check_service_address, .carries_probes = false },
 };
+
+bool path_unit_is_uninstalled(const char *unit)
+{
+	struct bytes rest = bytes_of(unit);
+	const struct bytes name = bytes_cut(&rest, '-');
+	char program[64];
+
+	if (!bytes_starts(name, BYTES_LIT("php")) || !bytes_equal_str(rest, "fpm"))
+		return false;
+	(void)snprintf(program, sizeof(program), "/usr/sbin/php-fpm%.*s", BYTES_FMT(bytes_from(name, strlen("php"))));
+	return access(program, F_OK) != 0 && errno == ENOENT;
+}
 
 const struct path_program *path_program_find(struct bytes name)
 {

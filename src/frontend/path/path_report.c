@@ -15,10 +15,10 @@ static uint64_t round_age_ms(const struct mail_path *p)
 	return clock_mono_ms() - (p->round != NULL ? p->round->began_ms : p->wanted_ms);
 }
 
-/* A round takes at most three timeouts, and the age includes two rounds and the pause between them. */
+/* A round takes at most four timeouts, and the age includes two rounds and the pause between them. */
 static bool are_rounds_overdue(const struct mail_path *p)
 {
-	return round_age_ms(p) > config_number(p->fe->config, "mail_probe_interval_s") * 1000 + 7 * path_timeout_ms(p);
+	return round_age_ms(p) > config_number(p->fe->config, "mail_probe_interval_s") * 1000 + 9 * path_timeout_ms(p);
 }
 
 static enum path_state state_of_path(const struct mail_path *p)
@@ -47,6 +47,8 @@ static void add_part_json(const struct path_part *part, struct buffer *to)
 	}
 	if (part->state != PATH_PASSED)
 		json_key_string(to, "why", bytes_of(part->why));
+	if (part->is_uninstalled)
+		json_key_bool(to, "uninstalled", true);
 	if (part->failing_since_ms != 0)
 		json_key_bool(to, "failing", true);
 	buffer_add_u8(to, '}');
@@ -70,7 +72,12 @@ void mail_path_json(struct frontend *fe, struct buffer *to)
 	buffer_add_u8(to, '[');
 	for (size_t i = 0; p->round != NULL && i < p->round->count; i++)
 		add_part_json(&p->round->parts[i], to);
-	buffer_add_str(to, "]}");
+	buffer_add_u8(to, ']');
+	if (p->round != NULL) {
+		path_mismatches_json(p->round, to);
+		path_renewals_json(p->round, to);
+	}
+	buffer_add_u8(to, '}');
 	(void)pthread_mutex_unlock(&p->lock);
 }
 

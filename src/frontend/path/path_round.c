@@ -167,6 +167,7 @@ static void add_program_part(struct round_work *w, const struct path_check *c, c
 
 	part->address = c->address;
 	part->unit = c->unit;
+	part->is_uninstalled = path_unit_is_uninstalled(c->unit);
 	if (c->program->field != NULL)
 		read_filter_report(w, incoming, c->program->field, part);
 	if (part->state == PATH_FAILED && c->is_listening && cause != NULL)

@@ -7,6 +7,7 @@
 #include <openssl/x509v3.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "alloc.h"
 #include "clock.h"
@@ -261,6 +262,79 @@ bool tls_public_covers(const struct tls_context *t, struct bytes host)
 	is_valid = c != NULL && tls_certificate_is_valid(c);
 	(void)pthread_mutex_unlock(&p->lock);
 	return is_valid;
+}
+
+static bool write_chain_in_pem(const struct tls_certificate *c, struct buffer *to)
+{
+	BIO *bio = BIO_new(BIO_s_mem());
+	bool ok = bio != NULL && PEM_write_bio_X509(bio, c->leaf) == 1;
+	BUF_MEM *text;
+
+	for (int i = 0; ok && i < sk_X509_num(c->chain); i++)
+		ok = PEM_write_bio_X509(bio, sk_X509_value(c->chain, i)) == 1;
+	if (ok && BIO_get_mem_ptr(bio, &text) == 1)
+		buffer_add(to, bytes_make(text->data, text->length));
+	BIO_free(bio);
+	return ok;
+}
+
+bool tls_public_chain_for(const struct tls_context *t, const char *host, struct buffer *to)
+{
+	struct tls_public *p = tls_public_of(t);
+	const struct tls_certificate *c;
+	bool ok = false;
+
+	(void)pthread_mutex_lock(&p->lock);
+	c = tls_certificates_find(&p->set, bytes_of(host), true);
+	if (c != NULL && tls_certificate_is_valid(c))
+		ok = write_chain_in_pem(c, to);
+	(void)pthread_mutex_unlock(&p->lock);
+	return ok;
+}
+
+/* Any label will do for a wildcard. */
+static const char *first_host_of(const X509 *leaf, struct arena *a)
+{
+	GENERAL_NAMES *names = X509_get_ext_d2i(leaf, NID_subject_alt_name, NULL, NULL);
+	char *host = NULL;
+
+	for (int i = 0; host == NULL && i < sk_GENERAL_NAME_num(names); i++) {
+		const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
+
+		if (name->type == GEN_DNS)
+			host = arena_str(a, bytes_make(ASN1_STRING_get0_data(name->d.dNSName),
+			                               (size_t)ASN1_STRING_length(name->d.dNSName)));
+	}
+	GENERAL_NAMES_free(names);
+	return host != NULL && host[0] == '*' ? arena_printf(a, "mail%s", host + 1) : host;
+}
+
+const char *tls_public_name_at(const struct tls_context *t, size_t index, struct arena *a)
+{
+	struct tls_public *p = tls_public_of(t);
+	const char *host = NULL;
+
+	(void)pthread_mutex_lock(&p->lock);
+	if (p->set.count > 0)
+		host = first_host_of(p->set.at[index % p->set.count].leaf, a);
+	(void)pthread_mutex_unlock(&p->lock);
+	return host;
+}
+
+bool tls_public_fingerprint(struct bytes chain, char fingerprint_r[TLS_FINGERPRINT_SIZE])
+{
+	BIO *bio = chain.n > 0 ? BIO_new_mem_buf(chain.p, bytes_fmt_len(chain)) : NULL;
+	X509 *leaf = bio != NULL ? PEM_read_bio_X509(bio, NULL, NULL, NULL) : NULL;
+	uint8_t digest[SHA256_DIGEST_LENGTH];
+	const bool ok = leaf != NULL && X509_digest(leaf, EVP_sha256(), digest, NULL) == 1;
+
+	memset(fingerprint_r, 0, TLS_FINGERPRINT_SIZE);
+	if (ok)
+		bytes_write_hex(fingerprint_r, bytes_make(digest, sizeof(digest)));
+	X509_free(leaf);
+	BIO_free(bio);
+	ERR_clear_error();
+	return ok;
 }
 
 static bool is_trusted_as(const struct tls_certificate *c, const char *host)

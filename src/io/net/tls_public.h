@@ -5,9 +5,11 @@
 #ifndef ROOST_NET_TLS_PUBLIC_H
 #define ROOST_NET_TLS_PUBLIC_H
 
+#include "arena.h"
 #include "tls.h"
 
 #define TLS_PUBLIC_MAX 1000
+#define TLS_FINGERPRINT_SIZE 65
 
 struct tls_public_options {
 	const char *dir;          /* has NAME/fullchain.pem and NAME/privkey.pem; may be missing, or NULL */
@@ -25,6 +27,12 @@ void tls_public_check(const char *dir, struct fault_list *problems);
 bool tls_public_is_default(const struct tls_context *t);
 /* Whether T has a valid public certificate for HOST. */
 bool tls_public_covers(const struct tls_context *t, struct bytes host);
+/* If so, append it and its chain to TO, in PEM. */
+bool tls_public_chain_for(const struct tls_context *t, const char *host, struct buffer *to);
+/* A host name, in A, that the certificate at INDEX covers. The index wraps around. NULL: there is none. */
+const char *tls_public_name_at(const struct tls_context *t, size_t index, struct arena *a);
+/* The SHA-256 of the first certificate in CHAIN, in hexadecimal. */
+bool tls_public_fingerprint(struct bytes chain, char fingerprint_r[TLS_FINGERPRINT_SIZE]);
 
 struct tls_public_facts {
 	char key_digest[65];     /* SHA-256 of the public key, in hexadecimal, as in a TLSA record "3 1 1" */

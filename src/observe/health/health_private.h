@@ -73,6 +73,8 @@ void judge_frontends(struct health *h);
 void judge_outcomes(struct health *h);
 void judge_queues(struct health *h);
 void judge_mail_paths(struct health *h);
+/* PATH is the "mail_path" of the frontend F. */
+void judge_host_certificates(struct health *h, struct health_daemon *f, const json_t *path);
 void judge_site(struct health *h);
 void judge_hosts(struct health *h);
 /* The part of that which also applies to a login process. */

@@ -4,6 +4,9 @@
 
 #include "health_private.h"
 
+#define POSTFIX_ADVICE \
+	"Run `postfix check` there, and read `journalctl -u 'postfix*' -u rspamd`. After an upgrade of Debian, run `roost setup`."
+
 static const struct path_effect {
 	const char *part;
 	enum health_severity severity;
@@ -27,10 +30,8 @@ static const struct path_effect {
 	  "Check the clock there, that the firewall lets DNS out, and `journalctl -u unbound`." },
 	{ "service-address", HEALTH_CRITICAL, "The service address cannot be held",
 	  "Read `journalctl -u keepalived -u roost-address` there." },
-	{ "incoming", HEALTH_CRITICAL, "Incoming mail does not pass",
-	  "Run `postfix check` there, and read `journalctl -u 'postfix*' -u rspamd`." },
-	{ "outgoing", HEALTH_CRITICAL, "Outgoing mail does not pass",
-	  "Run `postfix check` there, and read `journalctl -u 'postfix*' -u rspamd`." },
+	{ "incoming", HEALTH_CRITICAL, "Incoming mail does not pass", POSTFIX_ADVICE },
+	{ "outgoing", HEALTH_CRITICAL, "Outgoing mail does not pass", POSTFIX_ADVICE },
 	{ "filter", HEALTH_CRITICAL, "Incoming mail is not filtered",
 	  "Run `roost setup` there, which shows how the settings of Postfix and Rspamd differ from Roost's." },
 	{ "signing", HEALTH_CRITICAL, "Outgoing mail is not signed correctly",
@@ -58,6 +59,18 @@ static bool has_part_failed(const json_t *part)
 	return strcmp(json_get_text(part, "state"), "failed") == 0;
 }
 
+static const char *program_advice(struct health *h, const json_t *part, const char *addresses)
+{
+	const char *unit = json_get_text(part, "unit");
+
+	if (json_get_flag(part, "uninstalled"))
+		return health_say(
+			h, "Run `roost setup` there, because %s is no longer installed, as after an upgrade of Debian.",
+			unit);
+	return health_say(h, "Read `journalctl -u '%s*'` there, then run: systemctl restart %s (%s: %s)", unit, unit,
+	                  addresses, json_get_text(part, "why"));
+}
+
 /* One problem names all failing ports of a program. */
 static void blame_program(struct health *h, struct health_daemon *f, const json_t *parts, const json_t *part)
 {
@@ -71,12 +84,11 @@ static void blame_program(struct health *h, struct health_daemon *f, const json_
 			addresses = health_join(h, addresses, json_get_text(other, "address"));
 	}
 	health_raise(&f->severity, e->severity);
-	health_add(h, (struct health_problem){
-			      e->severity, "mail_program_down", health_say(h, "%s/%s", f->name, unit),
-			      health_say(h, "%s does not work on %s (%s): %s", json_get_text(part, "title"),
-	                                 health_host(h, f), f->name, e->effect),
-			      health_say(h, "Read `journalctl -u '%s*'` there, then run: systemctl restart %s (%s: %s)",
-	                                 unit, unit, addresses, json_get_text(part, "why")) });
+	health_add(h, (struct health_problem){ e->severity, "mail_program_down", health_say(h, "%s/%s", f->name, unit),
+	                                       health_say(h, "%s does not work on %s (%s): %s",
+	                                                  json_get_text(part, "title"), health_host(h, f), f->name,
+	                                                  e->effect),
+	                                       program_advice(h, part, addresses) });
 }
 
 /* Otherwise the server has its problem already, or the failure is that of a former master. */
@@ -159,7 +171,9 @@ void judge_mail_paths(struct health *h)
 	HEALTH_EACH (f, h->frontends, h->frontend_count) {
 		const json_t *path = json_object_get(f->page, "mail_path");
 
-		if (path != NULL && !f->is_stopping)
-			judge_path_of(h, f, path);
+		if (path == NULL || f->is_stopping)
+			continue;
+		judge_path_of(h, f, path);
+		judge_host_certificates(h, f, path);
 	}
 }

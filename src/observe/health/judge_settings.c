@@ -97,7 +97,8 @@ static bool shares_table_with_setter(const struct health *h, const struct health
 	const json_t *table = json_object_get(settings_of(d), "table");
 
 	HEALTH_EACH (other, h->daemons, h->daemon_count) {
-		if (setting_of(other, name)[0] != '\0' && json_equal(table, json_object_get(settings_of(other), "table")))
+		if (setting_of(other, name)[0] != '\0' &&
+		    json_equal(table, json_object_get(settings_of(other), "table")))
 			return true;
 	}
 	return false;
@@ -210,7 +211,8 @@ static void judge_key_in(struct health *h, const char *name, struct setting_scop
 	text = health_say(h, "%s differs between %s: %s", name, scope.title, describe_values(h, &c));
 	if (config_key_has(c.key, KEY_FINDS_USERS) && strcmp(scope.roles, "F") == 0)
 		text = health_say(h, "%s. Mail for unknown addresses may be deferred", text);
-	health_add(h, (struct health_problem){ HEALTH_WARNING, "settings_differ", subject, text, advise_agreement(h, &c) });
+	health_add(h, (struct health_problem){ HEALTH_WARNING, "settings_differ", subject, text,
+	                                       advise_agreement(h, &c) });
 }
 
 static void judge_key(struct health *h, const char *name)
@@ -225,8 +227,8 @@ static void judge_key(struct health *h, const char *name)
 	if (config_key_has(key, KEY_OF_SERVER)) {
 		HEALTH_EACH (s, h->servers, h->server_count)
 			judge_key_in(h, name,
-			                   (struct setting_scope){ "B", s, health_say(h, "the members of %s", s->name) },
-			                   health_say(h, "%s/%s", s->name, name));
+			             (struct setting_scope){ "B", s, health_say(h, "the members of %s", s->name) },
+			             health_say(h, "%s/%s", s->name, name));
 		return;
 	}
 	HEALTH_EACH (role, roles, sizeof(roles) / sizeof(roles[0])) {
@@ -270,12 +272,14 @@ static void judge_deferring_frontend(struct health *h, const struct health_daemo
 		if (has_new_settings(any))
 			return;
 	}
-	health_add(h, (struct health_problem){
-			      HEALTH_WARNING, "settings_differ", health_say(h, "frontends/%s", key),
-			      health_say(h, "%s defers mail for unknown addresses, because its %s differs from that of %s",
-	                                 f->name, key, other),
-			      "Give both the same value, and restart them and their login processes. A frontend that is down "
-			      "counts for an hour, unless you remove it with `roost frontend forget`." });
+	health_add(
+		h,
+		(struct health_problem){
+			HEALTH_WARNING, "settings_differ", health_say(h, "frontends/%s", key),
+			health_say(h, "%s defers mail for unknown addresses, because its %s differs from that of %s",
+	                           f->name, key, other),
+			"Give both the same value, and restart them and their login processes. A frontend that is down "
+			"counts for an hour, unless you remove it with `roost frontend forget`." });
 }
 
 static void judge_mta_size_limit(struct health *h, struct health_daemon *f)

@@ -49,8 +49,8 @@ static void judge_mx_certificate(struct health *h, struct health_daemon *f)
 	health_blame(h, f, HEALTH_WARNING, "mx_certificate_untrusted",
 	             health_say(h, "Postfix on %s (%s) presents no public certificate for %s", health_host(h, f),
 	                        f->name, name),
-	             "Senders that have cached an enforced MTA-STS policy cannot deliver there. Run deploy-certificate "
-	             "there again. It keeps a certificate that you have given to Postfix, so renew or remove that.");
+	             "Senders that have cached an enforced MTA-STS policy cannot deliver there. Run `roost setup` "
+	             "there. It keeps a certificate that you have given to Postfix, so renew or remove that.");
 }
 
 static const char *name_tallied_domains(struct health *h, const json_t *domains)

@@ -12,6 +12,7 @@ layer_sources += files(
   'judge_buckets.c',
   'judge_crashes.c',
   'judge_files.c',
+  'judge_host_certificates.c',
   'judge_host_contents.c',
   'judge_hosts.c',
   'judge_logins.c',

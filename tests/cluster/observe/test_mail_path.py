@@ -163,6 +163,12 @@ def test_a_missing_policy_service_is_named(host):
     assert problem["severity"] == "critical" and "465 and 587" in problem["text"]
 
 
+def test_a_php_that_was_upgraded_is_not_to_be_restarted(host):
+    host.list.write_text(host.programs + f"php 127.0.0.1:{free_port()}/ping php5.1-fpm\n")
+    advice = host.reports("mail_program_down", "php5.1-fpm")["advice"]
+    assert "`roost setup`" in advice and "systemctl" not in advice
+
+
 def test_probes_that_stay_in_the_queue_are_reported_and_later_discarded(host):
     host.incoming.is_stuck = True
     queued = wait_for(lambda: host.incoming.queue[-1:], "a probe is in the queue")[0]

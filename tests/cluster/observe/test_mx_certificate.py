@@ -1,13 +1,16 @@
-"""The MTA-STS policy and the TLSA record follow the certificate that the MTA presents, which need not be the frontend's."""
+"""The MTA-STS policy and the TLSA record follow the certificate that the MTA presents, which need not be the frontend's. The status compares
+the two, and reports failed renewals."""
 import contextlib
 import hashlib
 import os
 import ssl
+import time
 
 import pytest
 from cryptography import x509
-from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives import hashes, serialization
 
+import mta
 from certificates import PublicCa, certificate
 from dns_site import DnsSite
 from probed_mta import Relay, RelayingSession
@@ -48,11 +51,21 @@ def m(tmp_path_factory):
         yield m
 
 
+def context_of(folder):
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(folder / "fullchain.pem", folder / "privkey.pem")
+    return context
+
+
+def issued(ca, folder, name):
+    ca.issue(folder, name)
+    return context_of(folder)
+
+
 def present(m, folder, ca, name):
     """Returns the value of the TLSA record."""
     key = x509.load_der_x509_certificate(ca.issue(folder, name)).public_key()
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(folder / "fullchain.pem", folder / "privkey.pem")
+    context = context_of(folder)
     context.sni_callback = lambda connection, asked, _: m.names.add(asked)
     m.mta.tls = context
     return "3 1 1 " + hashlib.sha256(key.public_bytes(serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo)).hexdigest()
@@ -84,3 +97,50 @@ def test_only_what_the_mta_presents_counts(m, tmp_path):
     assert state(m) == (True, [record], False), "an MTA that defers mail says nothing about its certificate"
     m.mta.is_down = False
     wait_for(lambda: state(m) == (False, [], True), "the end of TLS", 60)
+
+
+def problems(m, kind):
+    return [problem for problem in m.roost("status", "--json").json()["health"]["problems"] if problem["kind"] == kind]
+
+
+def test_only_an_outdated_or_untrusted_certificate_differs(m, tmp_path):
+    """Both ports have another trusted certificate for the MX, but only one of them is from deploy-certificate."""
+    public = m.programs.parent / "public"
+    m.ca.issue(public / "other", "*.example.com")
+    current, chosen = context_of(public / "mail"), issued(m.ca, tmp_path / "chosen", MX)
+    outdated, untrusted = issued(m.ca, tmp_path / "old", MX), issued(PublicCa(tmp_path), tmp_path / "private", "*.example.com")
+    old = x509.load_pem_x509_certificate((tmp_path / "old/fullchain.pem").read_bytes())
+    (public / ".deployed").write_text(old.fingerprint(hashes.SHA256()).hex() + "\n")
+
+    def offer(server, for_mx, for_others):
+        server.tls = context_of(public / "mail")
+        server.tls.sni_callback = lambda connection, asked, _: setattr(connection, "context", for_mx if asked == MX else for_others)
+
+    with contextlib.closing(mta.Smtp(session=TlsSession)) as submission:
+        offer(m.mta, chosen, untrusted)
+        offer(submission, outdated, context_of(public / "other"))
+        m.programs.write_text(f"smtp {m.mta.address} postfix\nsubmission {submission.address} postfix\n")
+        began = time.monotonic()
+        reload(m.front, mail_probe_interval_s=1)
+        ports = [server.address.split(":")[1] for server in (submission, m.mta)]
+        expected = f": Postfix at port {ports[0]} for {MX}, Postfix at port {ports[1]} for mail.example.com"
+        wait_for(lambda: problems(m, "certificate_differs"), "the warning", 60)
+        assert time.monotonic() - began >= 5, "a renewal has that long to reach all programs"
+        wait_for(lambda: problems(m, "certificate_differs")[0]["text"].endswith(expected), "both ports", 60)
+        offer(m.mta, chosen, context_of(public / "other"))
+        offer(submission, current, context_of(public / "other"))
+        wait_for(lambda: not problems(m, "certificate_differs"), "the end of the warning", 60)
+
+
+def test_a_failed_renewal_is_quoted_as_text(m):
+    failures = m.programs.parent / "public/.failures"
+    failures.mkdir()
+    (failures / "removed").write_text("renewal\nits directory is gone\n")
+    (failures / "mail").write_bytes(b'renewal\nInvalid response: "<b>\x1b[2J\xff\x00%s\nA further line\n')
+    m.programs.write_text(f"smtp {m.mta.address} postfix\n")
+    reload(m.front, mail_probe_interval_s=1)
+    [problem] = wait_for(lambda: problems(m, "certificate_renewal_failed"), "the warning", 60)
+    assert problem["severity"] == "warning" and problem["text"].endswith('Invalid response: "<b>?[2J??%s')
+    assert problem["advice"].endswith("certbot renew --force-renewal --cert-name mail")
+    (failures / "mail").unlink()
+    wait_for(lambda: not problems(m, "certificate_renewal_failed"), "the end of the warning", 60)

@@ -80,7 +80,8 @@ static json_t *values_without_files(const struct role *r)
 static void add_file_contents(void *values)
 {
 	for (const struct config_key *key = config_keys; key->name != NULL; key++) {
-		const char *path = needs_file_content(values, key) ? config_string(settings_job.config, key->name) : NULL;
+		const char *path = needs_file_content(values, key) ? config_string(settings_job.config, key->name)
+		                                                   : NULL;
 
 		if (path != NULL)
 			(void)json_object_set_new(values, key->name, setting_digest_of_file(path));

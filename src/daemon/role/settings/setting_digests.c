@@ -135,7 +135,8 @@ void setting_digests_add(json_t *values, const struct config *config, const stru
 		add_digest(&a, values, key, arena_printf(&a, "%s%s", key->name, name), value);
 	while (words_next(&differing, &word)) {
 		if (config_key_of(word) == key)
-			(void)json_object_set_new(values, normal_lower_case(&a, word), json_string(SETTING_NOT_COMPARED));
+			(void)json_object_set_new(values, normal_lower_case(&a, word),
+			                          json_string(SETTING_NOT_COMPARED));
 	}
 	arena_fini(&a);
 }

@@ -252,7 +252,7 @@ static bool compare_with_postfix(struct setup *s, struct postfix_plan *p, struct
 	/* postconf omits a parameter of our own to which no setting refers, so the file's lines follow its list. */
 	own = arena_printf(&s->arena, "%s\n%.*s", own, BYTES_FMT(main_cf));
 	/* A restore brings the record back, but a Postfix without this setting is not the one that it describes. */
-	if (listed_value(s, own, "virtual_transport") != NULL)
+	if (postfix_listed_value(s, own, "virtual_transport") != NULL)
 		(void)setup_read(s, POSTFIX_RECORD, &record, NULL);
 	p->has_clients = p->is_running && record.n > 0;
 	if (!add_retired_settings(s, p, record, why))

@@ -9,7 +9,7 @@ extern const struct api_route users_routes[], user_imports_routes[], logins_rout
 extern const struct api_route access_routes[];
 extern const struct api_route account_routes[];
 extern const struct api_route admins_routes[];
-extern const struct api_route archive_routes[];
+extern const struct api_route archive_routes[], settings_routes[];
 extern const struct api_route audit_routes[];
 extern const struct api_route collections_routes[], bin_routes[];
 extern const struct api_route dns_routes[];
@@ -48,6 +48,7 @@ static const struct {
 	{ "Mail queue", queue_routes },
 	{ "Servers", servers_routes },
 	{ "Archive", archive_routes },
+	{ "Settings", settings_routes },
 	{ "Moves", moves_routes },
 	{ "Mailboxes and recovery", mailboxes_routes },
 	{ "Deleted mail", deleted_routes },

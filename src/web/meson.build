@@ -38,6 +38,7 @@ web_files = files(
   'console/restore.js',
   'console/rooms.js',
   'console/sending.js',
+  'console/settings.js',
   'console/tokens.js',
   'console/trace.js',
   'console/user-calendars.js',

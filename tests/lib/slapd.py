@@ -12,11 +12,11 @@ HAS_SLAPD = os.path.exists("/usr/sbin/slapd")
 class Slapd:
     """A real slapd on loopback, with a directory of its own."""
 
-    def __init__(self, settings="", entries=None, tls=False):
+    def __init__(self, settings="", entries=None, tls=False, address="127.0.0.1"):
         """SETTINGS: further lines for slapd.conf. ENTRIES: LDIF below dc=example, instead of the usual ones. TLS: also serve ldaps."""
-        self.dir, self.port = scratch.directory("roost-slapd."), free_port()
-        self.url = f"ldap://127.0.0.1:{self.port}/"
-        self.tls_url = f"ldaps://127.0.0.1:{free_port()}/" if tls else ""
+        self.dir, self.address, self.port = scratch.directory("roost-slapd."), address, free_port()
+        self.url = f"ldap://{address}:{self.port}/"
+        self.tls_url = f"ldaps://{address}:{free_port()}/" if tls else ""
         os.mkdir(self.dir + "/db")
         with open(self.dir + "/slapd.conf", "w") as f:
             f.write(f"""include /etc/ldap/schema/core.schema
@@ -54,7 +54,7 @@ index uid,member eq
 
     def answers(self):
         try:
-            socket.create_connection(("127.0.0.1", self.port), 1).close()
+            socket.create_connection((self.address, self.port), 1).close()
             return True
         except OSError:
             return False

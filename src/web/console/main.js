@@ -16,6 +16,7 @@ import { jobPage, jobsPage } from "./jobs.js";
 import { queuePage } from "./queue.js";
 import { restorePage } from "./restore.js";
 import { roomsPage } from "./rooms.js";
+import { settingsPage } from "./settings.js";
 import { tokensPage } from "./tokens.js";
 import { tracePage } from "./trace.js";
 import { userPage } from "./user.js";
@@ -34,6 +35,7 @@ function pages(caller) {
 		isAdmin && { path: "/jobs", show: jobsPage, title: "Moves and jobs", symbol: "move", group: "Cluster" },
 		isAdmin && { path: "/backups", show: backupsPage, title: "Backups", symbol: "archive", group: "Cluster" },
 		isAdmin && { path: "/certificates", show: certificatesPage, title: "Certificates", symbol: "shield", group: "Cluster" },
+		isAdmin && { path: "/settings", show: settingsPage, title: "Settings", symbol: "list", group: "Cluster" },
 
 		{ path: "/users", show: usersPage, title: "Users", symbol: "user", group: "Accounts" },
 		{ path: "/domains", show: domainsPage, title: "Domains", symbol: "globe", group: "Accounts" },

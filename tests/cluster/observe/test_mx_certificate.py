@@ -10,7 +10,6 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 
-import mta
 from certificates import PublicCa, certificate
 from dns_site import DnsSite
 from probed_mta import Relay, RelayingSession
@@ -116,7 +115,8 @@ def test_only_an_outdated_or_untrusted_certificate_differs(m, tmp_path):
         server.tls = context_of(public / "mail")
         server.tls.sni_callback = lambda connection, asked, _: setattr(connection, "context", for_mx if asked == MX else for_others)
 
-    with contextlib.closing(mta.Smtp(session=TlsSession)) as submission:
+    with contextlib.closing(Relay(m.mta.socketmap, bytes)) as submission:
+        submission.RequestHandlerClass = TlsSession
         offer(m.mta, chosen, untrusted)
         offer(submission, outdated, context_of(public / "other"))
         m.programs.write_text(f"smtp {m.mta.address} postfix\nsubmission {submission.address} postfix\n")

@@ -137,9 +137,10 @@
 	  "The issuer must ask for the credentials again before a sensitive change; with no, a new sign-on is enough" },
 
 	/* Groups */
-	{ "groups_file", "BF", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RESTART | KEY_HOST_FILE | KEY_COPIED_FILE,
+	{ "groups_file", "BF", CONFIG_STRING, NULL, 0, 0, NULL,
+	  KEY_RESTART | KEY_HOST_FILE | KEY_COPIED_FILE | KEY_ACROSS_ROLES,
 	  "File of groups for lists of rights, one a line: GROUP: USER USER ..." },
-	{ "auth_mech", "BF", CONFIG_CHOICE, "none", 0, 0, "none unix pts", KEY_RESTART,
+	{ "auth_mech", "BF", CONFIG_CHOICE, "none", 0, 0, "none unix pts", KEY_RESTART | KEY_ACROSS_ROLES,
 	  "Source of a user's groups: none, the system, or the module in pts_module" },
 	{ "pts_module", "BF", CONFIG_CHOICE, "ldap", 0, 0, "ldap", KEY_RESTART,
 	  "Source of groups with auth_mech: pts" },

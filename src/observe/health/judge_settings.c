@@ -86,9 +86,11 @@ static bool is_in_setting_scope(const struct setting_scope *scope, const struct 
 {
 	static const char letters[] = { [HEALTH_MEMBER] = 'B', [HEALTH_FRONTEND] = 'F', [HEALTH_MUPDATE] = 'M' };
 
-	if (!has_known_settings(d) || strchr(scope->roles, letters[d->role]) == NULL)
+	if (strchr(scope->roles, letters[d->role]) == NULL)
 		return false;
-	return scope->server == NULL || strcmp(scope->server->name, d->server) == 0;
+	if (scope->server != NULL && strcmp(scope->server->name, d->server) != 0)
+		return false;
+	return has_known_settings(d);
 }
 
 /* A daemon of another release may not know a key that it leaves out, or may have another default. */
@@ -182,12 +184,22 @@ static const char *describe_values(struct health *h, const struct key_comparison
 	return c->has_more_values ? health_say(h, "%s; and further values", text) : text;
 }
 
+/* A site of one host has no shared plan. */
+static bool is_site_of_setup(const struct health *h)
+{
+	HEALTH_EACH (f, h->frontends, h->frontend_count) {
+		if (json_object_get(f->page, "mail_path") != NULL)
+			return true;
+	}
+	return h->plan != NULL;
+}
+
 static const char *advise_agreement(struct health *h, const struct key_comparison *c)
 {
 	const char *action = config_key_has(c->key, KEY_RESTART) ? "restart" : "reload";
 	const char *option = c->scope.server != NULL ? " --server SERVER" : "";
 
-	if (h->plan == NULL)
+	if (!is_site_of_setup(h))
 		return health_say(h,
 		                  "Give %s the same value in their files, and %s them. If the difference is intended, "
 		                  "add the key to differing_keys there.",

@@ -51,7 +51,8 @@ def test_differences_are_named_and_spellings_are_not():
         assert {subject: p["text"] for subject, p in found.items()} == {
             "backends/user_forwarding": "user_forwarding differs between the backends: no on backenda1; yes (the default) on backenda2, backendb1",
             "backends/xlist-sent": "xlist-sent differs between the backends: one value on backenda1; not set on backenda2, backendb1",
-            "backends/groups_file": "groups_file differs between the backends: one content on backenda1, backenda2; another content on backendb1",
+            "groups_file": "groups_file differs between the daemons: one content on backenda1, backenda2; another content on backendb1; "
+                           "not set on frontend1, frontend2",
             "backenda/expunge_delay": "expunge_delay differs between the members of backenda: 86400 on backenda1; 604800 (the default) on backenda2",
             "frontends/oauth_sso_client_secret": "oauth_sso_client_secret differs between the frontends: set on frontend1; not set on frontend2",
             "maxmessagesize": "maxmessagesize differs between the daemons: 50000000 on backenda1, backenda2, backendb1, frontend2; 104857600 on frontend1"}

@@ -1,4 +1,5 @@
 unit_tests = {
   'advertised': ['peer'],
   'peer_link': ['peer'],
+  'roster': ['peer'],
 }

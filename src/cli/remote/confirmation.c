@@ -13,6 +13,7 @@
 
 #include "clock.h"
 #include "confirmation_line.h"
+#include "frontend_host.h"
 #include "net_probe.h"
 #include "test_points.h"
 #include "thread.h"
@@ -26,6 +27,7 @@
 
 /* The judgement of one round of questions. Both texts are lists of clauses, such as "frontend1 does not answer". */
 struct confirmation_verdict {
+	struct registry_remote *registry; /* borrowed during the round */
 	struct buffer failures, warnings;
 	uint64_t position;    /* the directory's; 0 if it is not known */
 	uint64_t patience_ms; /* another round is useful until this long after the first */
@@ -68,18 +70,44 @@ static bool may_accept_revoked_login(enum confirmation_need need, const struct c
 	return need == CONFIRM_REVOCATION && daemon->server.n == 0;
 }
 
-/* Nothing shows whether the daemon runs. Earlier releases succeed in this case, so a failure needs a key. */
+static bool is_out_of_service(const struct frontend_host *host)
+{
+	return host->state == FRONTEND_HOST_IN_MAINTENANCE || host->state == FRONTEND_HOST_REPLACED;
+}
+
+static void add_unreachable_advice(struct buffer *to, const struct frontend_host *host)
+{
+	if (host->state == FRONTEND_HOST_UNKNOWN)
+		buffer_add_str(to, "; if it is off, run `roost frontend forget`");
+	else
+		buffer_addf(to,
+		            "; start its host %s, or if that stays off, run `roost host maintenance %s` or replace it "
+		            "(lost-host.md)",
+		            host->name, host->name);
+}
+
+/* Nothing shows whether the daemon runs, unless the operator has taken its host out of service. Earlier releases
+ * succeed in this case, so a failure needs a key. */
 static void judge_unreachable(struct confirmation_verdict *v, const struct config *config, enum confirmation_need need,
                               const struct confirmation_line *daemon, const char *text)
 {
-	const bool is_critical = may_accept_revoked_login(need, daemon);
-	const bool fails = is_critical && config_switch(config, "strict_revocations");
+	struct frontend_host host;
 
-	add_clause(v, fails, daemon, text);
-	if (fails)
-		buffer_add_str(&v->failures, "; if it is off, run `roost frontend forget`");
-	else if (is_critical)
+	if (!may_accept_revoked_login(need, daemon)) {
+		add_clause(v, false, daemon, text);
+		return;
+	}
+	host = frontend_host_find(v->registry, daemon->name);
+	if (config_switch(config, "strict_revocations") && !is_out_of_service(&host)) {
+		add_clause(v, true, daemon, text);
+		add_unreachable_advice(&v->failures, &host);
+		return;
+	}
+	add_clause(v, false, daemon, text);
+	if (host.state == FRONTEND_HOST_UNKNOWN)
 		buffer_add_str(&v->warnings, ", and may still accept the old login");
+	else
+		buffer_addf(&v->warnings, ", and may still accept the old login unless its host %s is off", host.name);
 }
 
 /* IF_RUNNING describes the daemon if it responds. */
@@ -236,7 +264,7 @@ static void judge_unknown(struct confirmation_verdict *v, enum confirmation_need
 static struct confirmation_verdict run_round(struct registry_remote *r, const struct config *config,
                                              enum confirmation_need need, uint64_t wait_ms)
 {
-	struct confirmation_verdict v = { 0 };
+	struct confirmation_verdict v = { .registry = r };
 	struct buffer lines = { 0 };
 	struct fault why;
 	bool has_all_answers;

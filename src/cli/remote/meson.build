@@ -6,6 +6,7 @@ layer_sources += files(
   'copy_watch.c',
   'daemon_features.c',
   'directory_link.c',
+  'frontend_host.c',
   'frontend_site.c',
   'http_get.c',
   'imap_admin.c',

@@ -15,6 +15,7 @@ import threads
 from api import Api, basic
 from etcd import At
 from fixtures import directories_on_etcd, own_directory, own_murder, single_etcd  # noqa: F401
+from host_records import planned, write_joined, write_plan
 from imap_commands import messages, must
 from local import Lmtp
 from managesieve import install
@@ -212,6 +213,19 @@ def test_a_strict_revocation_fails_until_an_unreachable_frontend_is_forgotten(m)
     assert run(m, "frontend", "forget", "remote").returncode == 0
     r = run(m, "user", "disable", "ann")
     assert (r.returncode, r.stderr) == (0, "")
+
+
+@pytest.mark.smoke
+def test_on_a_site_the_advice_names_the_host(m):
+    host = planned(1, frontend="remote")
+    write_joined(m, [host])
+    lose_unreachable_frontend(m)
+    r = run(m, "user", "disable", "ann")
+    assert r.returncode == 1 and "`roost host maintenance host1.example.org`" in r.stderr and "forget" not in r.stderr
+    for serial, change in (2, {"maintenance": True}), (3, {"key": "replaced"}):
+        write_plan(m, [{**host, **change}], serial)
+        r = run(m, "user", "disable", "ann")
+        assert r.returncode == 0 and "may still accept the old login unless its host host1.example.org is off" in r.stderr
 
 
 def test_the_api_of_a_frontend_that_is_cut_off_warns_of_old_answers(m):

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "alert_bounces.h"
 #include "backend_wing.h"
 #include "clock.h"
 #include "crash.h"
@@ -366,6 +367,7 @@ void lmtp_body_ended(struct lmtp_session *s)
 	} else if (!name_delivery(s, got)) {
 		reply_all(s, "451 4.6.0 this message " SUSPECT_REFUSAL);
 	} else {
+		alert_bounces_examine(s->backend->cfg, s->from, got);
 		deliver(s);
 		return;
 	}

@@ -5,7 +5,7 @@
 
 static bool run_test_alert(const struct args *a, struct fault *why)
 {
-	struct alert_envelope e = { .config = a->config };
+	struct alert_envelope e = { .config = a->config, .is_test = true };
 	struct bytes to;
 	bool ok = true;
 

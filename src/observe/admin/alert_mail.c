@@ -3,8 +3,8 @@
 #include "alert_mail.h"
 
 #include <string.h>
-#include <unistd.h>
 
+#include "alert_bounces.h"
 #include "clock.h"
 #include "health_report.h"
 #include "health_words.h"
@@ -12,7 +12,6 @@
 #include "smtp_client.h"
 #include "utc.h"
 
-#define MAX_ALERT_ADDRESS 254
 #define MAX_ALERT_SUBJECT 200
 #define ALERT_COLUMNS 76
 
@@ -45,7 +44,7 @@ bool alert_mail_check_config(const struct config *c, struct fault *why)
 }
 
 static void write_alert_message(struct buffer *text, struct arena *a, struct bytes from, struct bytes to,
-                                const char *headline, struct bytes body)
+                                const char *id, const char *headline, struct bytes body)
 {
 	const struct bytes domain = bytes_from(from, bytes_find(from, '@') + 1);
 	const struct bytes subject = mime_cut(bytes_of(arena_printf(a, "[%.*s] %s", BYTES_FMT(domain), headline)),
@@ -54,8 +53,8 @@ static void write_alert_message(struct buffer *text, struct arena *a, struct byt
 
 	utc_text(clock_wall_s(), "%a, %d %b %Y %H:%M:%S +0000", date);
 	buffer_addf(text,
-	            "From: Roost <%.*s>\r\nTo: <%.*s>\r\nDate: %s\r\nMessage-ID: <alert.%lld.%d@%.*s>\r\nSubject:",
-	            BYTES_FMT(from), BYTES_FMT(to), date, (long long)clock_wall_us(), (int)getpid(), BYTES_FMT(domain));
+	            "From: Roost <%.*s>\r\nTo: <%.*s>\r\nDate: %s\r\nMessage-ID: <%s>\r\nSubject:", BYTES_FMT(from),
+	            BYTES_FMT(to), date, id);
 	if (bytes_is_ascii(subject) && strstr(headline, "=?") == NULL)
 		buffer_addf(text, " %.*s", BYTES_FMT(subject));
 	else
@@ -79,7 +78,8 @@ static bool submit_alert(const struct alert_envelope *e, const char *headline, s
 
 	if (!config_word(e->config, "alert_to", 0, &from) || !config_word(e->config, "alert_to", e->recipient, &to))
 		return fault_set(why, FAULT_TRANSIENT, "alert_to has just been changed");
-	write_alert_message(&text, &a, from, to, headline, body);
+	write_alert_message(&text, &a, from, to, alert_message_id(e->config, e->recipient, e->is_test, &a), headline,
+	                    body);
 	ok = (smtp_client_open(&s, ALERT_MAIL_TIMEOUT_MS) &&
 	      smtp_client_command(&s, arena_printf(&a, "MAIL FROM:<%.*s>\r\n", BYTES_FMT(from)), 2) &&
 	      smtp_client_command(&s, arena_printf(&a, "RCPT TO:<%.*s>\r\n", BYTES_FMT(to)), 2) &&

@@ -5,13 +5,15 @@
 #include "alert_list.h"
 #include "config.h"
 
+#define MAX_ALERT_ADDRESS 254
 #define MAX_ALERT_RECIPIENTS 4
 #define ALERT_MAIL_TIMEOUT_MS 20000
 
 /* All is borrowed. */
 struct alert_envelope {
 	const struct config *config;
-	size_t recipient;                 /* the index of an address in alert_to */
+	size_t recipient; /* the index of an address in alert_to */
+	bool is_test;
 	const _Atomic bool *is_cancelled; /* may be NULL */
 };
 

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "alert_bounces.h"
 #include "alert_mail.h"
 #include "alloc.h"
 #include "clock.h"
@@ -307,6 +308,7 @@ static void *run_alert_rounds(void *arg)
 	bool was_best = false;
 
 	load_alert_list();
+	alert_bounces_load(alerts.config);
 	while (await_alert_round()) {
 		if (!alerts_are_on())
 			continue;
@@ -318,7 +320,9 @@ static void *run_alert_rounds(void *arg)
 			judge_and_send();
 		publish_alert_round();
 		save_alert_list();
+		alert_bounces_save(alerts.config);
 	}
+	alert_bounces_save(alerts.config);
 	return arg;
 }
 
@@ -404,5 +408,6 @@ void alerts_status_json(struct buffer *to)
 	json_key_string(to, "mail_error", bytes_of(alerts.shown.mail_error.what));
 	json_key_string(to, "ping_error", bytes_of(alerts.shown.ping_error.what));
 	(void)pthread_mutex_unlock(&alerts.lock);
+	alert_bounces_json(alerts.config, to);
 	buffer_add_u8(to, '}');
 }

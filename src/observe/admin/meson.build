@@ -1,4 +1,5 @@
 layer_sources += files(
+  'alert_bounces.c',
   'alert_list.c',
   'alert_mail.c',
   'alerts.c',

@@ -412,6 +412,42 @@ static void judge_alerts(struct health *h)
 	}
 }
 
+static void blame_bounce(struct health *h, const json_t *bounce)
+{
+	const char *to = json_get_text(bounce, "to");
+	struct health_problem p = {
+		HEALTH_WARNING, "alert_bounced", to,
+		.advice =
+			"Check that address, and the sender's domain with `roost dns --check`. Then run `roost test-alert`, "
+			"which ends this warning unless its mail bounces too."
+	};
+
+	p.text = health_say(h, "An alert from %s to %s has bounced: %s", json_get_text(bounce, "from"), to,
+	                    json_get_text(bounce, "reason"));
+	health_add(h, p);
+}
+
+/* After a failover, another member than the one with the bounce has delivered the test. */
+static void judge_alert_bounces(struct health *h)
+{
+	uint64_t tested_us = 0;
+	const json_t *bounce;
+	size_t i;
+
+	HEALTH_EACH (d, h->daemons, h->daemon_count) {
+		const uint64_t time_us = json_get_number(json_object_get(d->page, "alerts"), "tested_us");
+
+		if (time_us > tested_us)
+			tested_us = time_us;
+	}
+	HEALTH_EACH (d, h->daemons, h->daemon_count) {
+		json_array_foreach (json_object_get(json_object_get(d->page, "alerts"), "bounces"), i, bounce) {
+			if (json_get_number(bounce, "sent_us") > tested_us)
+				blame_bounce(h, bounce);
+		}
+	}
+}
+
 void judge_hosts(struct health *h)
 {
 	HEALTH_EACH (d, h->daemons, h->daemon_count)
@@ -420,6 +456,7 @@ void judge_hosts(struct health *h)
 	judge_sealing(h);
 	judge_saved_files(h);
 	judge_alerts(h);
+	judge_alert_bounces(h);
 	judge_naming(h);
 	judge_settings(h);
 	judge_domain_admins(h);

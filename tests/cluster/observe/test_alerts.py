@@ -12,7 +12,8 @@ import pytest
 import mta
 from event_receiver import Handler, Receiver
 from host_records import planned, write_joined, write_plan, write_reports
-from roost import Murder, http, kill_together, roost, send_signal, status, wait_for
+from local import delivery_code
+from roost import Murder, http, kill_together, reload, roost, send_signal, status, wait_for
 
 POSTMASTER, OUTSIDE = "postmaster@example.org", "pat@example.net"
 
@@ -216,6 +217,44 @@ def test_a_refused_address_neither_delays_nor_repeats_the_others_mail():
         assert len(m.mails) == 2
         done = roost("test-alert", m.first, status=1)
         assert OUTSIDE in done.stdout and "never@example.org: smtp_host: 550" in done.stderr and labels(m)[2] == "TEST:"
+
+
+def report(action, quoted):
+    return (f"Subject: Report\r\nContent-Type: multipart/report; boundary=b\r\n\r\n--b\r\nContent-Type: message/delivery-status\r\n\r\nAction: {action}\r\n"
+            "Diagnostic-Code: smtp; 550 the sender's\r\n    domain \x1b is unknown\r\n\r\n--b\r\nContent-Type: message/rfc822\r\n\r\n").encode() + quoted + b"\r\n--b--\r\n"
+
+
+def test_a_bounce_is_shown_until_a_later_test_arrives():
+    with alerting(["backenda1"], delay_s=300) as m:
+        def bounces():
+            return [p["text"] for p in m.json("status", check=False)["health"]["problems"] if p["kind"] == "alert_bounced"]
+
+        def deliver(text, sender=""):
+            assert delivery_code(m.frontends[0], "fred", text, sender) == 250
+
+        def send_test():
+            roost("test-alert", m.first)
+            return [mail.text for mail in m.mails[-2:]]
+        m.create_user("fred")
+        own, outside = send_test()
+        deliver(report("delayed", outside))
+        deliver(report("failed", outside.replace(b"<alert.1", b"<alert.2")))
+        deliver(report("failed", outside), "pat@example.net")
+        assert bounces() == []
+        deliver(report("failed", outside))
+        deliver(own, POSTMASTER)
+        assert bounces() == [f"An alert from {POSTMASTER} to {OUTSIDE} has bounced: 550 the sender's domain is unknown"]
+        m.first.stop()
+        m.first.start()
+        m.wait_master()
+        wait_for(bounces, "the bounce outlasts a restart")
+        own, outside = send_test()
+        wait_for(lambda: delivery_code(m.frontends[0], "fred", own, POSTMASTER) == 250, "a delivery")
+        assert bounces() == []
+        deliver(report("failed", outside))
+        assert bounces()
+        reload(m.first, alert_to=f"{POSTMASTER} sam@example.net")
+        assert bounces() == []
 
 
 def test_a_healthy_site_writes_nothing_and_a_brief_problem_is_not_mailed():

@@ -73,7 +73,7 @@ bool mx_hosts_is_trusted(struct registry_txn *t, struct bytes name)
 
 /* The public name is always listed, because it stays the MX of a site that has grown until the DNS is changed. */
 const char *mx_hosts_policy(struct registry_txn *t, struct bytes setting, struct bytes hosts, struct bytes public_name,
-                            struct buffer *to)
+                            struct bytes former_hosts, struct buffer *to)
 {
 	bool is_enforced = bytes_equal_str(setting, "auto") && hosts.n > 0;
 	struct bytes host;
@@ -87,6 +87,10 @@ const char *mx_hosts_policy(struct registry_txn *t, struct bytes setting, struct
 		buffer_addf(to, "mx: %.*s\r\n", BYTES_FMT(host));
 	if (!words_have(hosts, public_name))
 		buffer_addf(to, "mx: %.*s\r\n", BYTES_FMT(public_name));
+	for (struct bytes rest = former_hosts; words_next(&rest, &host);) {
+		if (!words_have(hosts, host) && !bytes_equal_nocase(host, public_name))
+			buffer_addf(to, "mx: %.*s\r\n", BYTES_FMT(host));
+	}
 	buffer_addf(to, "max_age: %d\r\n", is_enforced ? POLICY_ENFORCED_S : POLICY_OTHER_S);
 	return mode;
 }

@@ -23,8 +23,9 @@ void mx_hosts_each(struct registry_txn *t, struct bytes name, mx_host_fn *fn, vo
 /* Whether NAME has frontends, and all of them have a valid public certificate for it. */
 bool mx_hosts_is_trusted(struct registry_txn *t, struct bytes name);
 
-/* Append the policy for the values of the keys `mta_sts`, `mx_hosts` and `public_name`. Returns its mode. */
+/* Append the policy for the values of the keys `mta_sts`, `mx_hosts`, `public_name` and `former_mx_hosts`. Returns its
+ * mode. */
 const char *mx_hosts_policy(struct registry_txn *t, struct bytes setting, struct bytes hosts, struct bytes public_name,
-                            struct buffer *to);
+                            struct bytes former_hosts, struct buffer *to);
 
 #endif

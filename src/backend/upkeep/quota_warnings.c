@@ -152,13 +152,21 @@ static const char *quota_amount_text(enum quota_resource r, uint64_t n, struct a
 	return arena_printf(a, "%.*f %cB", *unit != 'K', size, *unit);
 }
 
+/* The postmaster of the default domain has moved with the site. */
+static struct bytes quota_warning_domain(const struct backend *b, struct bytes user, struct bytes address)
+{
+	if (bytes_find(user, '@') == user.n && config_is_set(b->cfg, "site_domain"))
+		return bytes_of(config_string(b->cfg, "site_domain"));
+	return bytes_from(address, bytes_rfind(address, '@') + 1);
+}
+
 static struct bytes quota_warning_text(struct backend *b, const struct quota_state *s, enum quota_resource r,
                                        struct arena *a)
 {
 	const struct quota_level *l = &s->of[r];
 	struct registry_txn *t = registry_read();
 	const struct bytes to = arena_copy(a, own_address_main(b, t, s->user, a));
-	const struct bytes domain = bytes_from(to, bytes_rfind(to, '@') + 1);
+	const struct bytes domain = quota_warning_domain(b, s->user, to);
 	struct buffer date = { 0 };
 	const char *text;
 

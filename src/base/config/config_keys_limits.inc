@@ -196,7 +196,7 @@
 	{ "jmap_push_ca_file", "B", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RELOAD | KEY_HOST_FILE | KEY_COPIED_FILE,
 	  "CAs for the certificates of push services, PEM; empty: the system's" },
 	{ "jmap_push_contact", "B", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RELOAD,
-	  "A mailto: or https: URL at which the operators of push services can reach you; empty: postmaster at defaultdomain, or at the first domain" },
+	  "A mailto: or https: URL at which the operators of push services can reach you; empty: postmaster at site_domain, or at the first domain" },
 	{ "mupdate_login_timeout_s", "M", CONFIG_NUMBER, "60", 0, 1u << 20, NULL, KEY_RELOAD | KEY_OF_DAEMON,
 	  "Seconds a client of the mupdate server may take to log in; 0: no limit" },
 	{ "mupdate_max_string", "M", CONFIG_NUMBER, "64K", 4096, 1u << 24, "B", KEY_RELOAD | KEY_OF_DAEMON,

@@ -117,7 +117,8 @@ static void collect_site(struct dns_command *c)
 			"There is no DKIM record, because the frontend has no dkim_signer, or its host has no such account.");
 	buffer_clear(&c->policy);
 	if (site->mta_sts.n > 0 && can_be_target(site->name))
-		mode = mx_hosts_policy(c->txn, site->mta_sts, site->mx_hosts, site->name, &c->policy);
+		mode = mx_hosts_policy(c->txn, site->mta_sts, site->mx_hosts, site->name, site->former_mx_hosts,
+		                       &c->policy);
 	if (mode != NULL)
 		dns_report_note(&c->report, "The MTA-STS policy is in the mode %s.", mode);
 	for (struct bytes rest = site->mx_hosts; words_next(&rest, &host);) {

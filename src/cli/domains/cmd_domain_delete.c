@@ -18,6 +18,9 @@ static bool check_domain_is_deletable(void *arg, struct registry_txn *t, struct 
 	if (domain_is_same(domain_of_user(c->config, BYTES_NONE), c->domain) ||
 	    (c->is_purge && domain_is_same(json_get_bytes(naming_of_site(t), "defaultdomain"), c->domain)))
 		return fault_set(why, FAULT_CLIENT, "the default domain cannot be deleted");
+	if (domain_is_same(bytes_of(config_string(c->config, "site_domain")), c->domain))
+		return fault_set(why, FAULT_CLIENT,
+		                 "the site sends its own mail from this domain; run `roost setup move DOMAIN` first");
 	c->is_purge = c->is_purge || domain_state_of(domain_find(t, c->domain)) == DOMAIN_DELETING;
 	c->id = arena_str(c->arena, bytes_of(domain_id(t, c->domain)));
 	return domain_check_exists(t, c->domain, why);

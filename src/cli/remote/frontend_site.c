@@ -22,6 +22,7 @@ static bool ask_frontend(struct arena *arena, struct public_site *site_r, const 
 	site_r->name = copy_member(arena, public, "name");
 	site_r->submission_server = copy_member(arena, public, "submission_server");
 	site_r->mx_hosts = copy_member(arena, public, "mx_hosts");
+	site_r->former_mx_hosts = copy_member(arena, public, "former_mx_hosts");
 	site_r->service_address = copy_member(arena, public, "service_address");
 	site_r->spf_includes = copy_member(arena, public, "spf_include");
 	site_r->mta_sts = copy_member(arena, public, "mta_sts");

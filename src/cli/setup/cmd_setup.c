@@ -10,6 +10,7 @@
 #include "setup_backends.h"
 #include "setup_logins.h"
 #include "site_address.h"
+#include "site_move.h"
 #include "site_roles.h"
 #include "site_setup.h"
 
@@ -225,6 +226,33 @@ static bool run_setup_separate(const struct args *a, struct fault *why)
 	return ok;
 }
 
+static bool run_setup_move(const struct args *a, struct fault *why)
+{
+	const struct site_move_request request = { .domain = a->operands[0],
+		                                   .public_name = args_text(a, "--public-name"),
+		                                   .dropped_domain = args_text(a, "--drop"),
+		                                   .is_forced = args_has(a, "--force") };
+	struct setup options = { .arena.is_secret = true,
+		                 .conflict = setup_chosen_conflict(a),
+		                 .days = SETUP_DAYS,
+		                 .wait_s = args_number(a, "--wait", SETUP_WAIT_S),
+		                 .changes_hosts = true,
+		                 .is_files_only = args_has(a, "--files-only") };
+	struct setup probe = { 0 }; /* each step frees the arena of its copy of OPTIONS */
+	bool ok = true;
+
+	options.dir = setup_choose_dir(&probe, a, false);
+	options.starts_hosts = !options.is_files_only && strcmp(options.dir, setup_site_dir(&probe)) == 0;
+	if (!setup_exists(arena_printf(&probe.arena, "%s/plan", options.dir)))
+		ok = site_check_exists(&options, why);
+	else if (!options.is_files_only)
+		ok = check_can_start(&probe, why);
+	ok = ok && site_move(&options, &request, why);
+	(void)fflush(stdout);
+	arena_fini(&probe.arena);
+	return ok;
+}
+
 static bool run_setup_install(const struct args *a, struct fault *why)
 {
 	struct setup s = { .arena.is_secret = true, .conflict = setup_chosen_conflict(a) };
@@ -391,6 +419,32 @@ const struct cli_command roost_setup_join = {
 	.options = OPTIONS(OPTION_SETUP_WAIT, OPTION_DRY_RUN, OPTION_CONFLICTS),
 	.effect = COMMAND_LOCAL,
 	.run = run_setup_join,
+};
+
+const struct cli_command roost_setup_move = {
+	.name = "setup move",
+	.summary = "Move the site's names and its own mail to another domain",
+	.operands = "DOMAIN",
+	.description = "Moves the public name, the MX names, the postmaster, and the senders of forwarded mail, alerts and "
+	               "bounces to DOMAIN, so that the earlier domain can expire. No account changes its name, and the "
+	               "earlier names keep working until you drop them.\n\n"
+	               "It changes nothing until DOMAIN belongs to the site, has a postmaster, and has its MX, SPF and DKIM "
+	               "records in DNS. It ends with the tasks that are left for you, and is safe to repeat.",
+	.example = "roost setup move example.com\n"
+	           "roost setup move example.com --drop example.org",
+	.manual = "domains.md reference/setup.md",
+	.options = OPTIONS(
+		{ .name = "--public-name", .value = "NAME", .flags = SETUP_VALUE | OPTION_ONCE,
+		  .help = "The new name for clients. By default, `mail.example.org` becomes `mail.DOMAIN`." },
+		{ .name = "--drop", .value = "OLD-DOMAIN", .flags = SETUP_VALUE | OPTION_ONCE,
+		  .help = "After the move, remove the earlier names in this domain from the cluster's certificates and from "
+		          "the MTA-STS policy." },
+		{ .name = "--force",
+		  .help = "Check neither DNS nor the public certificates. With `--files-only`, do not ask the cluster either." },
+		{ .name = "--files-only", .help = "Only write the hosts' folders." },
+		OPTION_SETUP_DIR, OPTION_SETUP_WAIT, OPTION_CONFLICTS),
+	.effect = COMMAND_LOCAL,
+	.run = run_setup_move,
 };
 
 const struct cli_command roost_setup_separate = {

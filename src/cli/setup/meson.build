@@ -1,5 +1,6 @@
 layer_sources += files(
   'cmd_setup.c',
+  'postfix_names.c',
   'setup_advice.c',
   'setup_apply.c',
   'setup_ask.c',
@@ -28,4 +29,4 @@ layer_sources += files(
   'setup_units.c',
   'setup_writers.c',
 )
-layer_dirs = ['hosts', 'programs', 'settings', 'site']
+layer_dirs = ['hosts', 'move', 'programs', 'settings', 'site']

@@ -8,6 +8,7 @@
 
 #include "file.h"
 #include "setup_backends.h"
+#include "setup_mx.h"
 #include "site_roles.h"
 
 #define AUTHORITY_DAYS 7300
@@ -192,6 +193,8 @@ static X509 *draft_for_host(struct setup *s, const char *host, const char *role_
 	const bool is_public = setup_list_has(&s->frontends, host) && strcmp(role_stem, BACKENDS_STEM) != 0;
 	bool ok;
 
+	if (is_public && strcmp(setup_outside_name(s, host), host) != 0)
+		names = arena_printf(&s->arena, "%s,DNS:%s", names, setup_outside_name(s, host));
 	for (size_t i = 0; is_public && i < s->public_names.count; i++)
 		names = arena_printf(&s->arena, "%s,%s", names, alternative_name(s, s->public_names.at[i]));
 	ok = cert != NULL && add_x509_extension(cert, issuer, NID_subject_alt_name, names) &&

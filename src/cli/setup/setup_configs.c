@@ -184,7 +184,7 @@ static void add_site_services(struct host_files *h)
 	                         "mail_programs_file: " SETUP_PROGRAM_LIST "\n\n");
 	if (!has_separate_roles(h))
 		buffer_add_str(&h->text, DKIM_SOCKET_COMMENT "socketmap_socket: /run/roost/maps\n");
-	buffer_addf(&h->text, DKIM_SIGNER_SETTING "\n%s\n", setup_mx_setting(h->s));
+	buffer_addf(&h->text, DKIM_SIGNER_SETTING "\n%s\n", setup_mx_setting(h->s, h->host));
 	buffer_add_str(
 		&h->text,
 		"# The users' Junk folders train Rspamd here.\nspam_filter_socket: /run/roost-filter/controller\n\n");
@@ -272,7 +272,7 @@ static void add_alert_keys(struct host_files *h)
 		return;
 	buffer_add_str(&h->text, "\n# Mail about problems that last.\n");
 	add_rules(h, RULES_ALERTS);
-	buffer_addf(&h->text, "alert_to: postmaster@%s", s->domain);
+	buffer_addf(&h->text, "alert_to: postmaster@%s", setup_site_domain(h->s));
 	if (strchr(s->alerts, '@') != NULL)
 		buffer_addf(&h->text, " %s", s->alerts);
 	if (s->alert_ping != NULL)

@@ -5,6 +5,7 @@
 
 #include "clock.h"
 #include "file.h"
+#include "setup_mx.h"
 #include "site_programs.h"
 #include "site_setup.h"
 
@@ -73,7 +74,7 @@ static void print_site_summary(struct setup *s, bool is_new)
 	const char *name = s->public_names.at[0];
 	const char *origin = arena_printf(&s->arena, "https://%s", setup_bracketed(s, name));
 
-	(void)printf("\nThe site for %s is running.\n\n", s->domain);
+	(void)printf("\nThe site for %s is running.\n\n", setup_site_domain(s));
 	if (is_new)
 		(void)printf("    First user    %s, who receives the postmaster's mail\n"
 		             "                  The password is in %s/passwords/%s\n",
@@ -91,7 +92,7 @@ static void print_site_summary(struct setup *s, bool is_new)
 	setup_privileged_print(s);
 	(void)printf("\nSetup cannot do the following for you:\n"
 	             "  - Publish the DNS records that `roost dns %s` prints. Mail from other sites needs them.\n",
-	             s->domain);
+	             setup_site_domain(s));
 	if (s->web == SETUP_BEHIND_PROXY)
 		(void)printf("  - Let your web server forward %s to " SETUP_HTTP_BEHIND_PROXY
 		             " (see reference/http.md).\n",

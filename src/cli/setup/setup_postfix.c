@@ -3,7 +3,6 @@
  * A value may be replaced if it is Postfix's or Debian's default, or if setup has written it. The file .setup/postfix
  * records what setup offered last time, so a value that the operator has changed since then is kept. */
 #include <netdb.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -11,6 +10,7 @@
 #include "clock.h"
 #include "file.h"
 #include "postfix_defaults.h"
+#include "postfix_names.h"
 #include "program_settings.h"
 #include "site_setup.h"
 #include "words.h"
@@ -26,6 +26,7 @@ struct postfix_setting {
 	char mode;                /* the character before the =, if that is ?, ^ or + */
 	bool is_sites;            /* it is among the site's settings, whose lines have := */
 	enum setup_action action;
+	bool is_correction;   /* from postfix_names.h; it is not recorded, so that no later run removes it */
 	const char *merged;   /* WANTED, if any, with the operator's own words; NULL: there are none */
 	const char *recorded; /* what the last complete run wanted, or NULL */
 };
@@ -274,65 +275,25 @@ static bool compare_with_postfix(struct setup *s, struct postfix_plan *p, struct
 	return true;
 }
 
-/* Other servers refuse mail from a host without a public name. Postfix itself must not deliver the mail of DOMAIN. */
-static bool add_postfix_names(struct setup *s, struct postfix_plan *p, const char *domain, const char *public_name,
-                              struct fault *why)
+static bool add_postfix_names(struct setup *s, struct postfix_plan *p, const struct config *frontend, struct fault *why)
 {
-	const char *name = setup_run(s, SETUP_ARGS("postconf", "-xh", "myhostname"), NULL, why), *local, *others;
-	bool renames;
+	struct postfix_corrections corrections;
 
-	if (name == NULL || (local = setup_run(s, SETUP_ARGS("postconf", "-xh", "mydestination"), NULL, why)) == NULL)
+	if (!postfix_names_examine(s, frontend, &corrections, why))
 		return false;
-	renames = !setup_is_address(public_name) &&
-	          (strchr(name, '.') == NULL ||
-	           words_have(BYTES_LIT(".localdomain .local .lan .internal .home"), bytes_of(strrchr(name, '.'))));
-	others = postfix_words(s, local, domain);
-	if (renames && !add_postfix_setting(p,
-	                                    (struct postfix_setting){ .name = "myhostname",
-	                                                              .wanted = public_name,
-	                                                              .present = name,
-	                                                              .action = SETUP_UPDATE },
-	                                    why))
-		return false;
-	return (postfix_values_equal(s, local, others) && !(renames && strcmp(public_name, domain) == 0)) ||
-	       add_postfix_setting(p,
-	                           (struct postfix_setting){ .name = "mydestination",
-	                                                     .wanted = others,
-	                                                     .present = local,
-	                                                     .action = SETUP_UPDATE },
-	                           why);
-}
+	for (const struct postfix_correction *c = corrections.at; c < corrections.at + corrections.count; c++) {
+		const struct postfix_setting x = { .name = c->name,
+			                           .wanted = c->wanted,
+			                           .present = c->present,
+			                           .action = SETUP_UPDATE,
+			                           .is_correction = true };
 
-/* Append MAP to the list NAME, whatever the operator has in it. Earlier maps win. */
-static bool append_postfix_map(struct setup *s, struct postfix_plan *p, const char *name, const char *map,
-                               struct fault *why)
-{
-	const char *present = setup_run(s, SETUP_ARGS("postconf", "-h", name), NULL, why), *wanted;
-
-	if (present == NULL)
-		return false;
-	wanted = arena_printf(&s->arena, "%s%s%s", present, present[0] != '\0' ? ", " : "", map);
-	return strstr(present, map) != NULL ||
-	       add_postfix_setting(p,
-	                           (struct postfix_setting){
-					   .name = name, .wanted = wanted, .present = present, .action = SETUP_UPDATE },
-	                           why);
-}
-
-static bool root_forwards_mail(struct setup *s)
-{
-	const struct passwd *root = getpwnam("root");
-
-	return root != NULL && setup_exists(arena_printf(&s->arena, "%s/.forward", root->pw_dir));
-}
-
-/* The host's own mail for root and the postmaster would stay in /var/mail, where nobody reads it. */
-static bool add_postfix_aliases(struct setup *s, struct postfix_plan *p, const char *domain, struct fault *why)
-{
-	const char *root = root_forwards_mail(s) ? "" : arena_printf(&s->arena, ",root=postmaster@%s", domain);
-
-	return append_postfix_map(s, p, "alias_maps",
-	                          arena_printf(&s->arena, "inline:{postmaster=postmaster@%s%s}", domain, root), why);
+		if (strcmp(c->name, "myorigin") == 0 && find_postfix_setting(p, c->name) != NULL)
+			continue; /* the operator has a setting for it */
+		if (!add_postfix_setting(p, x, why))
+			return false;
+	}
+	return true;
 }
 
 static bool check_postfix_conflicts(const struct setup *s, const struct postfix_plan *p, struct fault *why)
@@ -430,8 +391,8 @@ static bool check_postfix_ports(struct setup *s, const struct postfix_plan *p, s
 	return ok || fault_context(why, "a port for Postfix");
 }
 
-struct postfix_plan *setup_postfix_plan(struct setup *s, struct bytes settings, const char *domain,
-                                        const char *public_name, struct fault *why)
+struct postfix_plan *setup_postfix_plan(struct setup *s, struct bytes settings, const struct config *frontend,
+                                        struct fault *why)
 {
 	struct postfix_plan *p = arena_zalloc(&s->arena, sizeof(*p));
 
@@ -439,9 +400,9 @@ struct postfix_plan *setup_postfix_plan(struct setup *s, struct bytes settings, 
 	    (p->dir = setup_run(s, SETUP_ARGS("postconf", "-h", "config_directory"), NULL, why)) == NULL)
 		return NULL;
 	p->is_running = setup_run(s, SETUP_ARGS("postfix", "status"), NULL, NULL) != NULL;
-	if (!compare_with_postfix(s, p, why) || !add_postfix_names(s, p, domain, public_name, why) ||
-	    !add_postfix_aliases(s, p, domain, why) || !check_postfix_conflicts(s, p, why) ||
-	    !check_own_sending_services(s, p, why) || !check_postfix_ports(s, p, why))
+	if (!compare_with_postfix(s, p, why) || !add_postfix_names(s, p, frontend, why) ||
+	    !check_postfix_conflicts(s, p, why) || !check_own_sending_services(s, p, why) ||
+	    !check_postfix_ports(s, p, why))
 		return NULL;
 	return p;
 }
@@ -546,7 +507,7 @@ static bool record_postfix_settings(struct setup *s, const struct postfix_plan *
 	const char *record = "";
 
 	for (const struct postfix_setting *x = p->at; x < p->at + p->count; x++) {
-		if (x->wanted == NULL)
+		if (x->wanted == NULL || x->is_correction)
 			continue;
 		record = arena_printf(&s->arena, "%s%s = %s\n", record, x->name, x->wanted);
 		if (x->action != SETUP_SAME && !postfix_setting_changes(s, x))

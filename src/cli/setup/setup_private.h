@@ -70,6 +70,7 @@ struct setup {
 	bool is_dry_run;     /* DIR is a temporary copy, and the changes to this host are only printed */
 	bool changes_hosts;  /* a command of `roost host`, which leaves the first user and the backups to `roost setup`
 	                      */
+	bool is_files_only;  /* plan_steps_run() only writes the hosts' folders */
 	bool follows;        /* the service applies a plan that another run has written */
 	bool awaits_nothing; /* the daemons cannot serve before the command's next step */
 	/* Called when this host has passed all checks, before its first file changes. May be NULL. */
@@ -307,6 +308,8 @@ bool setup_install(struct setup *s, const char *from, struct fault *why);
 
 /* setup_site.c */
 
+/* VALUE as a mail domain in ASCII and in lower case. */
+const char *setup_mail_domain(struct setup *s, const char *value, struct fault *why);
 /* Take the value of --domain or --user. */
 bool setup_site_set_domain(struct setup *s, const char *value, struct fault *why);
 bool setup_site_set_user(struct setup *s, const char *value, struct fault *why);
@@ -355,8 +358,8 @@ bool setup_pause_until(uint64_t end_ms);
 
 struct postfix_plan;
 /* Compare Postfix's configuration with SETTINGS, and check the ports. Nothing is changed. */
-struct postfix_plan *setup_postfix_plan(struct setup *s, struct bytes settings, const char *domain,
-                                        const char *public_name, struct fault *why);
+struct postfix_plan *setup_postfix_plan(struct setup *s, struct bytes settings, const struct config *frontend,
+                                        struct fault *why);
 /* Only print the changes. */
 void setup_postfix_preview(const struct setup *s, const struct postfix_plan *p);
 /* Make and print the changes, and start or reload Postfix. */

@@ -21,17 +21,28 @@ static const char *ascii_domain(struct setup *s, const char *value)
 	return domain;
 }
 
-bool setup_site_set_domain(struct setup *s, const char *value, struct fault *why)
+const char *setup_mail_domain(struct setup *s, const char *value, struct fault *why)
 {
 	const char *domain = ascii_domain(s, value);
 
-	if (strchr(domain, '.') == NULL || !setup_is_name(arena_printf(&s->arena, "mail.%s", domain)))
-		return fault_set(why, FAULT_CLIENT,
-		                 "not a mail domain; give the part of your addresses after the @, such as example.org");
+	if (strchr(domain, '.') != NULL && setup_is_name(arena_printf(&s->arena, "mail.%s", domain)))
+		return domain;
+	(void)fault_set(why, FAULT_CLIENT,
+	                "not a mail domain; give the part of your addresses after the @, such as example.org");
+	return NULL;
+}
+
+bool setup_site_set_domain(struct setup *s, const char *value, struct fault *why)
+{
+	const char *domain = setup_mail_domain(s, value, why);
+
+	if (domain == NULL)
+		return false;
 	if (s->domain != NULL && strcmp(s->domain, domain) != 0)
-		return fault_set(why, FAULT_CLIENT,
-		                 "the site in %s has the domain %s; add another with `roost domain create %s`", s->dir,
-		                 s->domain, domain);
+		return fault_set(
+			why, FAULT_CLIENT,
+			"the site in %s has the domain %s; add another with `roost domain create %s`, and see `roost setup move`",
+			s->dir, s->domain, domain);
 	if (s->domain == NULL && s->old_hosts > 0)
 		return fault_set(
 			why, FAULT_CLIENT,

@@ -99,7 +99,7 @@ static bool examine_mail_programs(struct setup *s, struct host_start *h, struct 
 	settings = bytes_of(arena_printf(&s->arena, "%s%.*s\n%.*s",
 	                                 site_ipv6_settings(s, h->daemons[h->count - 1].config), BYTES_FMT(settings),
 	                                 BYTES_FMT(own)));
-	return (h->postfix = setup_postfix_plan(s, settings, domain, public_name, why)) != NULL;
+	return (h->postfix = setup_postfix_plan(s, settings, h->daemons[h->count - 1].config, why)) != NULL;
 }
 
 static bool examine_host(struct setup *s, struct host_start *h, const char *from, struct fault *why)

@@ -8,6 +8,7 @@
 #include "naming.h"
 #include "registry.h"
 #include "runner.h"
+#include "site_domain.h"
 #include "srs.h"
 
 #define SRS_KEY_SIZE 32
@@ -16,7 +17,7 @@ static atomic_bool is_srs_key_wanted;
 
 static struct bytes srs_domain(const struct config *config)
 {
-	return bytes_of(config_string(config, "defaultdomain"));
+	return bytes_of(site_domain_of(config));
 }
 
 /* The key is lent by T, and is empty if there is none. */
@@ -27,6 +28,15 @@ static struct srs_site read_srs_site(struct registry_txn *t, const struct config
 		.domain = srs_domain(config),
 		.now = (uint64_t)clock_wall_s(),
 	};
+}
+
+/* The same for decoding ADDRESS, whose hash does not cover its domain. */
+static struct srs_site read_srs_site_at(struct registry_txn *t, const struct config *config, struct bytes address)
+{
+	struct srs_site site = read_srs_site(t, config);
+
+	site.domain = address_split(address).domain;
+	return site;
 }
 
 static bool create_srs_key(void *arg, struct registry_txn *t, struct fault *why)
@@ -100,15 +110,36 @@ enum fe_address_result fe_map_srs_domain(struct fe_lookup *l, struct bytes key, 
 	return FE_ADDRESS_FOUND;
 }
 
+/* Before or during a move of the site, its frontends have rewritten senders into another of its domains. Only a valid
+ * hash counts there, so that the addresses of other forwarders still reach a catch-all. */
+static bool is_from_other_site_domain(const struct config *config, struct bytes address)
+{
+	struct registry_txn *t = registry_read();
+	const struct srs_site site = read_srs_site_at(t, config, address);
+	struct buffer sender = { 0 };
+	const bool is_own = address_domain_is_ours(t, config, address_split(address).domain) &&
+	                    srs_decode(&site, address, &sender) != SRS_FORGED;
+
+	registry_end(&t);
+	buffer_fini(&sender);
+	return is_own;
+}
+
 bool fe_srs_is_reserved(const struct config *config, struct bytes address)
 {
-	return srs_has_prefix(address, srs_domain(config));
+	if (!srs_has_prefix(address, address_split(address).domain))
+		return false;
+	if (srs_has_prefix(address, srs_domain(config)))
+		return true;
+	if (srs_has_prefix(address, bytes_of(config_string(config, "defaultdomain"))))
+		return true;
+	return is_from_other_site_domain(config, address);
 }
 
 enum fe_address_result fe_srs_resolve(struct fe_lookup *l, struct bytes address, struct buffer *value)
 {
 	struct registry_txn *t = registry_read();
-	const struct srs_site site = read_srs_site(t, l->fe->config);
+	const struct srs_site site = read_srs_site_at(t, l->fe->config, address);
 	enum fe_address_result result = FE_ADDRESS_UNKNOWN;
 	struct buffer sender = { 0 };
 
@@ -127,7 +158,7 @@ void fe_srs_restore_sender(const struct config *config, struct bytes sender, str
 
 	if (fe_srs_is_reserved(config, sender)) {
 		struct registry_txn *t = registry_read();
-		const struct srs_site site = read_srs_site(t, config);
+		const struct srs_site site = read_srs_site_at(t, config, sender);
 
 		result = srs_decode(&site, sender, to);
 		registry_end(&t);

@@ -11,6 +11,7 @@
 #include "clock.h"
 #include "json.h"
 #include "mx_hosts.h"
+#include "public_site.h"
 #include "registry.h"
 #include "role.h"
 #include "runner.h"
@@ -104,12 +105,10 @@ struct runner_job fe_mx_job = {
 void fe_mx_examine(struct frontend *fe)
 {
 	const struct bytes hosts = config_words(fe->config, "mx_hosts");
-	const char *name = config_string(fe->config, "advertised_host");
+	const char *name = public_site_mx_name(fe->config);
 	const char *programs = config_string(fe->config, "mail_programs_file");
 	struct mx_facts facts = { .is_mta_checked = programs != NULL && access(programs, F_OK) == 0 };
 
-	if (name == NULL || !words_have(hosts, bytes_of(name)))
-		name = config_string(fe->config, "public_name");
 	if (name != NULL && words_have(hosts, bytes_of(name)) && tls_public_examine(fe->tls, name, &facts.own))
 		(void)snprintf(facts.name, sizeof(facts.name), "%s", name);
 	(void)pthread_mutex_lock(&own_mx.lock);

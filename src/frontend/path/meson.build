@@ -3,6 +3,7 @@ layer_sources += files(
   'mail_path.c',
   'path_certificate.c',
   'path_comparison.c',
+  'path_domain.c',
   'path_probe.c',
   'path_programs.c',
   'path_renewals.c',

@@ -47,6 +47,7 @@ struct path_round {
 	size_t count;
 	uint64_t began_ms;
 	int64_t list_changed_us; /* the modification time of mail_programs_file */
+	const char *lost_domain; /* the site's domain, if its MX records have disappeared; otherwise NULL */
 	uint64_t mta_size_limit; /* the largest that a port of Postfix offers; 0: unknown; UINT64_MAX: no limit */
 	struct path_mismatch *mismatches;
 	struct path_renewal *renewals;
@@ -147,6 +148,9 @@ void path_size_note_line(struct path_check *c, struct bytes line);
 bool path_size_is_mismatched(const struct mail_path *p, const struct path_round *r);
 /* If so, append "size_mismatch" to a JSON object. With the lock held. */
 void path_size_json(const struct mail_path *p, struct buffer *to);
+
+/* path_domain.c: ask RESOLVER for the MX records of the site's domain, and set R->lost_domain. */
+void path_check_domain(const struct mail_path *p, const struct path_check *resolver, struct path_round *r);
 
 /* path_signature.c: whether MESSAGE has a valid DKIM signature of DOMAIN, by the key SELECTOR. PUBLIC_KEY is
  * in base64. Any thread. */

@@ -13,6 +13,7 @@
 #include "mime_encode.h"
 #include "path_private.h"
 #include "probe_address.h"
+#include "site_domain.h"
 
 #define PROBE_MAX_REPLY_LINE 4096
 #define PROBE_MAX_SIZE 65536
@@ -52,7 +53,7 @@ static bool run_probe_command(struct client_stream *smtp, const char *command, u
 static bool submit_probe(const struct frontend *fe, struct client_stream *smtp, struct path_probe *probe,
                          struct fault *why)
 {
-	const char *domain = config_string(fe->config, "defaultdomain"), *to, *text;
+	const char *domain = site_domain_of(fe->config), *to, *text;
 	struct buffer date = { 0 };
 	struct arena a = { 0 };
 	bool ok;

@@ -16,6 +16,7 @@
 #include "mime.h"
 #include "path_private.h"
 #include "registry.h"
+#include "site_domain.h"
 #include "thread.h"
 #include "words.h"
 
@@ -209,7 +210,7 @@ static void check_signing(struct registry_txn *t, const char *domain, const stru
 	if (!registry_is_certain(t, REGISTRY_TO_REFUSE))
 		set_part_state(part, PATH_UNKNOWN, "the keys are not known here yet");
 	else if (key == NULL)
-		set_part_state(part, PATH_FAILED, "the default domain has no DKIM key");
+		set_part_state(part, PATH_FAILED, "the site's domain has no DKIM key");
 	else if (!probe->has_returned)
 		set_part_state(part, PATH_UNKNOWN, "the probe has not come back");
 	else if (!path_signature_check(buffer_bytes(&probe->message), domain, key->selector, key->public_key, &why))
@@ -217,14 +218,21 @@ static void check_signing(struct registry_txn *t, const char *domain, const stru
 }
 
 /* A new site has nothing to sign until its domain is created. */
+static bool must_sign(struct registry_txn *t, const struct config *config, struct bytes domain)
+{
+	if (config_is_set(config, "site_domain"))
+		return true;
+	return registry_certainty(t, REGISTRY_TO_READ, registry_get(t, DOMAIN_RECORDS, domain) != NULL) != CERTAIN_NO;
+}
+
 static void add_signing_part(struct round_work *w, const struct path_probe *probe)
 {
 	struct registry_txn *t = registry_read();
+	const struct config *config = w->path->fe->config;
 	struct buffer domain = { 0 };
 
-	if (domain_normalize(bytes_of(config_string(w->path->fe->config, "defaultdomain")), &domain, NULL) &&
-	    registry_certainty(t, REGISTRY_TO_READ, registry_get(t, DOMAIN_RECORDS, buffer_bytes(&domain)) != NULL) !=
-	            CERTAIN_NO)
+	if (domain_normalize(bytes_of(site_domain_of(config)), &domain, NULL) &&
+	    must_sign(t, config, buffer_bytes(&domain)))
 		check_signing(t, arena_str(&w->round->arena, buffer_bytes(&domain)), probe,
 		              add_path_part(w->round, "signing", "Signing", ""));
 	registry_end(&t);
@@ -284,6 +292,14 @@ static void add_round_parts(struct round_work *w)
 	add_delivery_parts(w);
 }
 
+static void check_site_domain(struct round_work *w)
+{
+	const struct path_check *resolver = check_named(w, "unbound");
+
+	if (resolver != NULL)
+		path_check_domain(w->path, resolver, w->round);
+}
+
 struct path_round *path_round_run(struct mail_path *p, const char *list)
 {
 	struct round_work *w = must_calloc(1, sizeof(*w));
@@ -296,6 +312,7 @@ struct path_round *path_round_run(struct mail_path *p, const char *list)
 	if (read_program_list(w, list, &why)) {
 		run_path_checks(w);
 		add_round_parts(w);
+		check_site_domain(w);
 	} else {
 		r->parts = arena_array(&r->arena, 1, sizeof(*r->parts));
 		(void)add_path_part(r, "list", "The list of programs", why.what);

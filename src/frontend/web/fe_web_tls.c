@@ -20,7 +20,7 @@ void fe_web_serve_mta_sts(struct frontend *fe, struct http_exchange *x)
 		return;
 	}
 	t = registry_read();
-	(void)mx_hosts_policy(t, site.mta_sts, site.mx_hosts, site.name, &policy);
+	(void)mx_hosts_policy(t, site.mta_sts, site.mx_hosts, site.name, site.former_mx_hosts, &policy);
 	is_known = registry_is_certain(t, REGISTRY_TO_REFUSE);
 	registry_end(&t);
 	/* After an error, senders keep the policy that they have. */

@@ -53,6 +53,22 @@ static void judge_mx_certificate(struct health *h, struct health_daemon *f)
 	             "there. It keeps a certificate that you have given to Postfix, so renew or remove that.");
 }
 
+static void judge_site_domain(struct health *h, const struct health_daemon *f)
+{
+	const char *domain = json_get_text(json_object_get(f->page, "mail_path"), "lost_domain");
+	struct health_problem p = {
+		HEALTH_WARNING, "site_domain_lost", domain,
+		.advice = "Renew the domain and publish the records of `roost dns`, or move the site to another one: "
+			  "roost setup move DOMAIN"
+	};
+
+	if (domain[0] == '\0')
+		return;
+	p.text = health_say(h, "%s no longer has an MX record, so other sites may refuse forwarded mail and alerts",
+	                    domain);
+	health_add(h, p);
+}
+
 static const char *name_tallied_domains(struct health *h, const json_t *domains)
 {
 	return health_say(h, "%s%s", json_get_text(domains, "first"),
@@ -110,5 +126,6 @@ void judge_site(struct health *h)
 		judge_deleting_domains(h, json_object_get(f->page, "deleting_domains"));
 		judge_dkim_encryption(h, f);
 		judge_mx_certificate(h, f);
+		judge_site_domain(h, f);
 	}
 }

@@ -7,6 +7,7 @@
 
 #include "json.h"
 #include "user_name.h"
+#include "words.h"
 
 #define MAX_HOST_LENGTH 253
 #define MAX_LABEL_LENGTH 63
@@ -64,6 +65,7 @@ struct public_site public_site_of(const struct config *c)
 	struct public_site site = { .name = bytes_of(config_string(c, "public_name")),
 		                    .submission_server = bytes_of(config_string(c, "submission_server")),
 		                    .mx_hosts = config_words(c, "mx_hosts"),
+		                    .former_mx_hosts = config_words(c, "former_mx_hosts"),
 		                    .service_address = config_words(c, "service_address"),
 		                    .spf_includes = config_words(c, "spf_include"),
 		                    .mta_sts = bytes_of(config_string(c, "mta_sts")),
@@ -128,7 +130,7 @@ static bool check_names_key(const struct config *c, const char *key, size_t max,
 		if (!public_host_is_valid(word) || public_host_is_address(word))
 			return config_fault(c, key, why, "\"%.*s\" is not a name in ASCII", BYTES_FMT(word));
 		if (i == max)
-			return config_fault(c, key, why, "SPF allows at most %zu names here", max);
+			return config_fault(c, key, why, "at most %zu names are allowed here", max);
 	}
 	return true;
 }
@@ -150,6 +152,10 @@ bool public_site_check_config(const struct config *c, struct fault *why)
 			return config_fault(c, "service_address", why, "\"%.*s\" is not an IP address",
 			                    BYTES_FMT(word));
 	}
+	if (!check_host_key(c, "mx_name", why) || !check_host_key(c, "site_domain", why))
+		return false;
+	if (!check_names_key(c, "former_mx_hosts", PUBLIC_MAX_FORMER_MX_HOSTS, why))
+		return false;
 	return check_host_key(c, "public_name", why) && check_host_key(c, "submission_server", why) &&
 	       check_names_key(c, "mx_hosts", PUBLIC_MAX_MX_HOSTS, why) &&
 	       check_names_key(c, "spf_include", MAX_SPF_INCLUDES, why);
@@ -162,6 +168,8 @@ void public_site_json(const struct public_site *site, struct buffer *to)
 	json_key_string(to, "name", site->name);
 	json_key_string(to, "submission_server", site->submission_server);
 	json_key_string(to, "mx_hosts", site->mx_hosts);
+	if (site->former_mx_hosts.n > 0)
+		json_key_string(to, "former_mx_hosts", site->former_mx_hosts);
 	if (site->service_address.n > 0)
 		json_key_string(to, "service_address", site->service_address);
 	json_key_string(to, "spf_include", site->spf_includes);
@@ -172,6 +180,17 @@ void public_site_json(const struct public_site *site, struct buffer *to)
 	json_key_bool(to, "caldav", site->has_caldav);
 	json_key_bool(to, "carddav", site->has_carddav);
 	buffer_add_u8(to, '}');
+}
+
+const char *public_site_mx_name(const struct config *c)
+{
+	const char *name = config_string(c, "mx_name");
+
+	if (name == NULL)
+		name = config_string(c, "advertised_host");
+	if (name != NULL && words_have(config_words(c, "mx_hosts"), bytes_of(name)))
+		return name;
+	return config_string(c, "public_name");
 }
 
 void public_site_add_origin(const struct public_site *site, struct buffer *to)

@@ -20,6 +20,7 @@ enum public_service {
 };
 
 #define PUBLIC_MAX_MX_HOSTS 10 /* SPF's limit for the mechanism mx */
+#define PUBLIC_MAX_FORMER_MX_HOSTS 40
 #define PUBLIC_DAV_PATH "/dav/"
 
 enum public_security { PUBLIC_PLAIN, PUBLIC_STARTTLS, PUBLIC_TLS };
@@ -30,6 +31,7 @@ struct public_site {
 	struct bytes submission_server;       /* empty: NAME */
 	unsigned ports[PUBLIC_SERVICE_COUNT]; /* 0: not offered */
 	struct bytes mx_hosts;                /* words; empty: NAME, with an MTA of which nothing is known */
+	struct bytes former_mx_hosts;         /* words */
 	struct bytes service_address;         /* words: the addresses of NAME; empty: they are not known */
 	struct bytes spf_includes;            /* words */
 	struct bytes mta_sts;                 /* as the key; empty for a frontend that serves no policy */
@@ -48,6 +50,8 @@ bool public_site_check_config(const struct config *c, struct fault *why);
 /* Append "public" to a JSON object. */
 void public_site_json(const struct public_site *site, struct buffer *to);
 
+/* The name under which the host of the frontend with the configuration C receives mail. It may be NULL. */
+const char *public_site_mx_name(const struct config *c);
 /* Append the start of the URLs for users, as in "https://mail.example.org". SITE has a name. */
 void public_site_add_origin(const struct public_site *site, struct buffer *to);
 struct bytes public_site_host(const struct public_site *site, enum public_service service);

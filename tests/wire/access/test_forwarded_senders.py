@@ -5,7 +5,7 @@ import pytest
 
 from addresses import AliasSite, exchange, netstring
 from lmtp_commands import say
-from roost import Raw, free_port, wait_for
+from roost import Raw, free_port, reload, wait_for
 
 SITE = {"virtdomains": "userid", "defaultdomain": "example.org"}
 
@@ -63,3 +63,17 @@ def test_authors_are_read_only_from_unambiguous_fields(m):
     assert m.ask("authors", '"boss@example.org" <fred@example.org>, (c@d) ann@example.org') == "OK fred@example.org\nann@example.org"
     for field in "", "Fred", "boss@example.org <fred@example.org>", "<fred@example.org boss@example.org>":
         assert m.ask("authors", field) == "NOTFOUND", field
+
+
+@pytest.mark.smoke
+def test_bounces_return_from_each_domain_that_the_site_has_had(m):
+    addresses = [rewritten(m, "pat@example.net")]
+    for domain in "example.com", "example.edu":
+        m.roost("domain", "create", domain, "-C", m.config)
+        reload(m.front, site_domain=domain)
+        addresses.append(rewritten(m, "pat@example.net"))
+        assert addresses[-1].endswith(f"@{domain}") and m.ask("srs-domain", "") == f"OK {domain}"
+    assert [m.ask("aliases", address) for address in addresses] == ["OK pat@example.net"] * 3
+    assert m.ask("aliases", addresses[0].replace("@example.org", "@foreign.example")) == "NOTFOUND"
+    assert [m.ask("aliases", address.replace("=pat@", "=sam@")) for address in addresses[1:]] == ["NOTFOUND"] * 2
+    reload(m.front, site_domain=None)

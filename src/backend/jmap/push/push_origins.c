@@ -81,6 +81,8 @@ static const char *push_contact_of(struct registry_txn *t, const struct config *
 
 	if (bytes_of(config_string(config, "jmap_push_contact")).n > 0)
 		return config_string(config, "jmap_push_contact");
+	if (config_is_set(config, "site_domain"))
+		return arena_printf(a, "mailto:postmaster@%s", config_string(config, "site_domain"));
 	address = account_main_address(t, config, BYTES_LIT("postmaster"), "", a);
 	return bytes_ends(address, BYTES_LIT("@")) ? "" : arena_printf(a, "mailto:%.*s", BYTES_FMT(address));
 }

@@ -96,6 +96,7 @@ static bool rename_planned_host(struct setup *s, const char *old, const char *ne
 	json_t *moved = json_object_get(s->host_table, "moved");
 
 	(void)json_object_set(json_object_get(s->host_table, "hosts"), new, host_table_row(s, old));
+	(void)json_object_del(host_table_row(s, new), HOST_OUTSIDE_NAME);
 	if (strcmp(json_get_text(moved, "directory_kept_on"), old) == 0)
 		registry_set_text(moved, "directory_kept_on", bytes_of(new));
 	s->departed.at[s->departed.count++] = old;

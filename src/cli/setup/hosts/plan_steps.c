@@ -9,6 +9,15 @@
 
 #define MAX_PLAN_STEPS 16
 
+static bool apply_step(struct setup *s, struct fault *why)
+{
+	if (!setup_plan_settle(s, why))
+		return false;
+	if (s->is_files_only)
+		return setup_write_folders(s, why) != NULL;
+	return settings_trial_apply(s, why);
+}
+
 /* A change that was not published is undone, so that it neither blocks this host nor surprises the next operator. */
 static enum step_result run_step(struct setup *s, plan_step_fn *fn, const void *request, struct fault *why)
 {
@@ -27,7 +36,7 @@ static enum step_result run_step(struct setup *s, plan_step_fn *fn, const void *
 	} else {
 		result = fn(s, request, why);
 	}
-	if (result > STEP_DONE && !(setup_plan_settle(s, why) && settings_trial_apply(s, why)))
+	if (result > STEP_DONE && !apply_step(s, why))
 		result = STEP_FAILED;
 	if (result == STEP_FAILED && plan_serial(s) == serial && (after = plan_files_read(s, NULL)) != NULL)
 		(void)plan_files_merge(s, after, before, &(const char *){ NULL }, NULL);

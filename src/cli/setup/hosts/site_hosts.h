@@ -9,6 +9,7 @@
 #define HOST_SERVICE "roost-host"
 #define HOST_STATE_DIR INSTALLED_DIR "/.setup"
 #define HOST_TABLE_FILE "private/hosts.json"
+#define HOST_OUTSIDE_NAME "outside_name" /* the member of a row of that table, for setup_outside_name() */
 #define PLAN_KEY_FILE "private/plan.key"
 #define PLAN_REVISION_FILE ".revision"
 #define HOST_MUPDATE_PORT 3905

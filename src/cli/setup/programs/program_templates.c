@@ -10,6 +10,14 @@
 
 extern const struct embedded_file setup_files[];
 
+/* The addresses in the site's domains as which the system account $$1 may send. */
+static const char *local_senders(struct setup *s)
+{
+	if (strcmp(setup_site_domain(s), s->domain) == 0)
+		return arena_printf(&s->arena, "$$1@%s", s->domain);
+	return arena_printf(&s->arena, "$$1@%s $$1@%s", setup_site_domain(s), s->domain);
+}
+
 /* NULL: NAME is no variable, so the text stays as it is. */
 static const char *template_variable(struct setup *s, struct bytes name, const char *host)
 {
@@ -34,6 +42,8 @@ static const char *template_variable(struct setup *s, struct bytes name, const c
 		if (bytes_equal_str(name, variables[i].name))
 			return variables[i].value;
 	}
+	if (bytes_equal_str(name, "LOCAL_SENDERS"))
+		return local_senders(s);
 	return webmail_variable(s, name, host);
 }
 

@@ -10,6 +10,7 @@
 #include "settings_change.h"
 #include "settings_view.h"
 #include "setup_apply.h"
+#include "site_hosts.h"
 
 #define MAX_SETTINGS_INPUT (1u << 20)
 

@@ -69,6 +69,8 @@ static void compare_postfix_value(struct edit_collection *c, const char *name, c
 		return;
 	if (strstr(present, SETUP_PUBLIC_DIR) != NULL || postfix_values_equal(s, present, recorded))
 		return;
+	if (strcmp(name, "myorigin") == 0 && bytes_equal_str(bytes_of(site_settings_value(s, "site_domain")), present))
+		return; /* `roost setup move` has written it */
 	/* Setup replaces these at its next run. */
 	if (postfix_values_equal(s, present, usual) || postfix_value_is_installers(s, name, present))
 		return;

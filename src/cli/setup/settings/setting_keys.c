@@ -18,7 +18,7 @@ static const struct derived_keys {
 	const char *patterns, *advice;
 } derived_keys[] = {
 	{ "member servername advertised_host configdirectory partition-default sync_peers servers mupdate_server "
-	  "mupdate_port status_from metadata_server mx_hosts acme_peers directory_store directory_conversion etcd_* "
+	  "mupdate_port status_from metadata_server mx_hosts mx_name acme_peers directory_store directory_conversion etcd_* "
 	  "queue_copies queue_copy_owner queue_copy_server admin_listen mupdate_listen sync_listen",
 	  "setup derives it from the hosts and their roles; see `roost host`" },
 	{ "mupdate_authname mupdate_authzid mupdate_password proxy_authname proxy_password smtp_auth_* ticket_key "
@@ -43,7 +43,7 @@ static const struct derived_keys {
 /* And these, if the site has a domain. */
 static const struct derived_keys derived_site_keys[] = {
 	{ "defaultdomain virtdomains", "it decides the names of the accounts; see domains.md" },
-	{ "public_name", "see domains.md for a new public name" },
+	{ "public_name", "use `roost setup move DOMAIN --public-name NAME`" },
 	{ "service_address", "use `roost setup --service-address`" },
 	{ "spf_include", "use `roost setup --spf-include`" },
 	{ "alerts alert_to alert_ping_url", "use `roost setup --alerts` or `--alert-ping`" },

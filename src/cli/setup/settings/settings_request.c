@@ -171,6 +171,8 @@ static bool put_change(struct setup *s, const struct settings_request *r, const 
 	struct site_setting x = { .scope = r->scope, .key = change->key, .value = change->value };
 	const char *warning;
 
+	if (s->domain != NULL && strcmp(setting_usual_key(s, x.key), "site_domain") == 0)
+		return fault_set(why, FAULT_CLIENT, "use `roost setup move`, which checks the domain first");
 	if (x.value == NULL)
 		return put_removal(s, &x, why);
 	if (setting_kind_of(x.key) == SETTING_OF_FILE && !store_file_setting(s, &x, why))

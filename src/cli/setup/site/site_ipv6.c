@@ -5,8 +5,8 @@
 
 #include "dns_query.h"
 #include "ip_address.h"
+#include "public_site.h"
 #include "site_setup.h"
-#include "words.h"
 
 /* Whether an interface has an address of FAMILY other than a loopback or link-local one. */
 static bool has_routed_address(int family)
@@ -35,11 +35,9 @@ static bool has_routed_address(int family)
 /* Unbound is preferred, because systemd-resolved answers for the host's own name from its interfaces. */
 static struct dns_answer published_ipv6_addresses(struct setup *s, const struct config *frontend)
 {
-	const char *name = config_string(frontend, "advertised_host");
+	const char *name = public_site_mx_name(frontend);
 	struct sockaddr_in server;
 
-	if (name == NULL || !words_have(config_words(frontend, "mx_hosts"), bytes_of(name)))
-		name = config_string(frontend, "public_name");
 	(void)dns_server_parse(bytes_of(setup_unit_is(s, "is-active", "unbound") ? "127.0.0.1" : ""), &server);
 	return dns_query(&s->arena, &server, arena_printf(&s->arena, "%s.", name), "AAAA");
 }

@@ -121,7 +121,7 @@ def site_parts():
         recipes=site_files("acme behind_proxy message_size"),
         hosts=site_files("hosts"),
         growth=site_files("growth lost_queue"),
-        move=site_files("move"),
+        domain_move=site_files("domain_move"),
         drill=site_files("drill"),
         service_address=site_files("service_address"),
         webmail=site_files("webmail_*"),

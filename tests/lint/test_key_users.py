@@ -38,7 +38,7 @@ READ_IN_OTHER_ROLE = {
     # A command reads these from the file of a daemon, or from that of the site that it imports.
     "T": "servers servername member configdirectory partition- writers sync_* *_listen frontend_config login_socket proxy_* ticket_* directory_conversion "
          "compression_level journal_segment_size index_map_size imap_max_keywords backup_member backup_test_* tls_server_cert "
-         "public_* mx_hosts mta_sts submission_server service_address spf_include dav account_source account_sql_*",
+         "public_* mx_hosts mx_name former_mx_hosts mta_sts submission_server service_address spf_include dav account_source account_sql_*",
 }
 # No function has the names of these keys as they are, or another process reads them from this program's file.
 READ_INDIRECTLY = {

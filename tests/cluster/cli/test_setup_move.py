@@ -1,4 +1,4 @@
-"""`roost setup move`, as far as it needs neither systemd nor Postfix. tests/site/test_move.py has the rest."""
+"""`roost setup move`, as far as it needs neither systemd nor Postfix. tests/site/test_domain_move.py has the rest."""
 import contextlib
 import getpass
 import re

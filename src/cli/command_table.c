@@ -6,10 +6,10 @@ extern const struct cli_command
 	roost_setup, roost_setup_install, roost_murder, roost_demo, roost_config, roost_config_check, roost_config_confirm,
 	roost_setup_invite, roost_setup_join, roost_setup_move, roost_setup_separate, roost_setup_renew_due, roost_config_convert, roost_help,
 	roost_config_set, roost_config_unset, roost_config_show, roost_config_adopt;
-extern const struct cli_command roost_setup_watch_address;
+extern const struct cli_command roost_setup_watch_address, roost_setup_new_secrets;
 static const struct cli_command *const start_commands[] = {
 	&roost_setup, &roost_setup_invite, &roost_setup_join, &roost_setup_move, &roost_setup_separate, &roost_setup_renew_due,
-	&roost_setup_watch_address,
+	&roost_setup_new_secrets, &roost_setup_watch_address,
 	&roost_setup_install, &roost_murder, &roost_demo, &roost_config, &roost_config_set, &roost_config_unset, &roost_config_show, &roost_config_adopt,
 	&roost_config_check,
 	&roost_config_convert, &roost_config_confirm, &roost_help, NULL

@@ -10,7 +10,7 @@
 
 static void check_srs(struct bytes in, struct arena *a, struct buffer *out)
 {
-	const struct srs_site site = { BYTES_LIT("key"), BYTES_LIT("example.org"), 1800000000 };
+	const struct srs_site site = { .key = BYTES_LIT("key"), .domain = BYTES_LIT("example.org"), .now = 1800000000 };
 
 	if (srs_has_prefix(in, site.domain))
 		(void)srs_decode(&site, in, out);

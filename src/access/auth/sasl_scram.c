@@ -150,7 +150,7 @@ static void sign(const uint8_t key[USERS_KEY_SIZE], struct bytes message, uint8_
 }
 
 /* Whether PROOF ("p=" and base64) is of who knows the password. RFC 5802 section 3. */
-static bool is_proven(const struct scram *x, struct bytes proof)
+static bool is_proven(const struct scram *x, const uint8_t stored_key[USERS_KEY_SIZE], struct bytes proof)
 {
 	uint8_t key[USERS_KEY_SIZE], stored[USERS_KEY_SIZE];
 	struct buffer raw = { 0 };
@@ -159,15 +159,25 @@ static bool is_proven(const struct scram *x, struct bytes proof)
 	          raw.n == USERS_KEY_SIZE;
 
 	if (ok) {
-		sign(x->key.stored, buffer_bytes(&x->message), key);
+		sign(stored_key, buffer_bytes(&x->message), key);
 		for (size_t i = 0; i < USERS_KEY_SIZE; i++)
 			key[i] ^= raw.p[i];
 		ok = EVP_Digest(key, USERS_KEY_SIZE, stored, &n, EVP_sha256(), NULL) == 1 &&
-		     CRYPTO_memcmp(stored, x->key.stored, USERS_KEY_SIZE) == 0 && x->is_known;
+		     CRYPTO_memcmp(stored, stored_key, USERS_KEY_SIZE) == 0 && x->is_known;
 		explicit_bzero(key, sizeof(key));
 	}
 	buffer_fini(&raw);
 	return ok;
+}
+
+/* The ServerKey of the password that PROOF was made with, or NULL. */
+static const uint8_t *find_proven_key(const struct scram *x, struct bytes proof)
+{
+	if (is_proven(x, x->key.stored, proof))
+		return x->key.server;
+	if (x->key.has_second && is_proven(x, x->key.second_stored, proof))
+		return x->key.second_server;
+	return NULL;
 }
 
 /* client-final-message; answers server-final-message. */
@@ -177,6 +187,7 @@ static enum sasl_result final(struct sasl_server *s, struct bytes in, struct buf
 	size_t proof_at = bytes_rfind(in, ',');
 	struct bytes rest = in, binding = bytes_cut(&rest, ','), nonce = bytes_cut(&rest, ',');
 	uint8_t signature[USERS_KEY_SIZE];
+	const uint8_t *server_key;
 
 	if (proof_at == in.n || has_mandatory_extension(in) || !bytes_starts(nonce, BYTES_LIT("r=")) ||
 	    !bytes_equal(bytes_from(nonce, 2), buffer_bytes(&x->nonce)))
@@ -184,9 +195,10 @@ static enum sasl_result final(struct sasl_server *s, struct bytes in, struct buf
 	if (!is_bound(x, binding))
 		return fail(why, "channel binding: not that of this connection");
 	buffer_add(&x->message, bytes_sub(in, 0, proof_at));
-	if (!is_proven(x, bytes_from(in, proof_at + 1)))
+	server_key = find_proven_key(x, bytes_from(in, proof_at + 1));
+	if (server_key == NULL)
 		return fail(why, "wrong name or password");
-	sign(x->key.server, buffer_bytes(&x->message), signature);
+	sign(server_key, buffer_bytes(&x->message), signature);
 	buffer_add_str(out, "v=");
 	base64_encode(out, bytes_make(signature, sizeof(signature)));
 	return SASL_OK;

@@ -1,7 +1,6 @@
 /* server_key.c - derives the keys with which daemons log in at one server, and keeps them for later connections. */
 #include "server_key.h"
 
-#include <openssl/crypto.h>
 #include <openssl/sha.h>
 #include <pthread.h>
 #include <stdlib.h>
@@ -75,8 +74,7 @@ bool server_key_matches(const struct users_key *line, struct bytes given)
 	return bytes_starts(bytes_make(line->salt, line->salt_size), BYTES_LIT(SERVER_SALT_MARK)) &&
 	       bytes_starts(given, BYTES_LIT(SERVER_KEY_PREFIX)) &&
 	       bytes_read_hex(bytes_from(given, strlen(SERVER_KEY_PREFIX)), client, sizeof(client)) &&
-	       SHA256(client, sizeof(client), stored) != NULL &&
-	       CRYPTO_memcmp(stored, line->stored, sizeof(stored)) == 0;
+	       SHA256(client, sizeof(client), stored) != NULL && users_key_has_stored(line, stored);
 }
 
 bool server_file_is_required(const struct config *c)
@@ -154,11 +152,13 @@ bool server_file_set_password(const char *path, const char *server, struct bytes
 }
 
 bool server_file_add_line(struct buffer *to, const char *server, struct bytes name, struct bytes password,
-                          struct fault *why)
+                          struct bytes second, struct fault *why)
 {
 	struct users_key line;
 
 	if (!derive_server_line(server, password, &line, why))
+		return false;
+	if (second.n > 0 && !users_key_add_second(&line, second, why))
 		return false;
 	users_line_write(to, name, &line);
 	return true;

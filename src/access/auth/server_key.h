@@ -27,8 +27,8 @@ bool server_key_check_config(const struct config *c, struct fault *why);
 /* Like users_set_password(), for the file of SERVER. The hash is quick, so the password must be a generated one. */
 bool server_file_set_password(const char *path, const char *server, struct bytes name, struct bytes password,
                               struct fault *why);
-/* The same, but append the line to TO. */
+/* The same, but append the line to TO. A SECOND password is valid too, unless it is empty. */
 bool server_file_add_line(struct buffer *to, const char *server, struct bytes name, struct bytes password,
-                          struct fault *why);
+                          struct bytes second, struct fault *why);
 
 #endif

@@ -176,6 +176,13 @@ static bool write_masked_users(const struct config *c, const struct map *by_name
 	return ok;
 }
 
+static bool has_same_passwords(const struct users_key *a, const struct users_key *b)
+{
+	if (memcmp(a->stored, b->stored, USERS_KEY_SIZE) != 0 || a->has_second != b->has_second)
+		return false;
+	return !a->has_second || memcmp(a->second_stored, b->second_stored, USERS_KEY_SIZE) == 0;
+}
+
 static bool load(struct users *u, struct map *to, struct fault *why)
 {
 	struct buffer text = { 0 };
@@ -195,7 +202,7 @@ static bool load(struct users *u, struct map *to, struct fault *why)
 			const struct user *before = map_get(&u->by_name, line.name);
 
 			/* A change of one line must not make all other users' next logins slow. */
-			if (before != NULL && memcmp(before->key.stored, line.key.stored, USERS_KEY_SIZE) == 0)
+			if (before != NULL && has_same_passwords(&before->key, &line.key))
 				*user = *before;
 			user->key = line.key;
 			if (to->n == 0)
@@ -444,7 +451,7 @@ static void note_seen(struct users *u, struct bytes name, const struct users_key
 	(void)pthread_mutex_lock(&u->lock);
 	user = find(u, name);
 	/* The file may have changed while the password was checked. */
-	if (user != NULL && memcmp(user->key.stored, key->stored, USERS_KEY_SIZE) == 0) {
+	if (user != NULL && has_same_passwords(&user->key, key)) {
 		user->has_seen = true;
 		memcpy(user->seen, print, USERS_KEY_SIZE);
 	}

@@ -24,6 +24,9 @@ struct users_key {
 	uint8_t salt[USERS_SALT_MAX];
 	uint8_t stored[USERS_KEY_SIZE]; /* RFC 5802 section 3: StoredKey, ServerKey */
 	uint8_t server[USERS_KEY_SIZE];
+	/* While a password is replaced, a second one is valid too. It has the same salt and iterations. */
+	bool has_second;
+	uint8_t second_stored[USERS_KEY_SIZE], second_server[USERS_KEY_SIZE];
 };
 
 /* Read PATH, which must exist. NULL with WHY naming the file and line. */
@@ -70,6 +73,9 @@ bool users_has_ordinary(struct users *u);
  * False with WHY: the name or the password is not allowed (empty, control characters, ':'), or I/O. Blocks. */
 bool users_set_password(const char *path, struct bytes name, struct bytes password, uint32_t iterations,
                         struct fault *why);
+/* Let SECOND be valid beside the password of NAME, until that is set again. Releases before 0.6.0 cannot read the file
+ * meanwhile. */
+bool users_add_second_password(const char *path, struct bytes name, struct bytes second, struct fault *why);
 /* Remove NAME. False with WHY also where there is no such user. */
 bool users_delete(const char *path, struct bytes name, struct fault *why);
 /* FROM is TO from now on, with the same password. False with WHY also where there is no FROM, or a TO already. */

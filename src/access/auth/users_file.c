@@ -81,6 +81,7 @@ bool users_key_parse(struct bytes text, const char separators[3], struct users_k
 	if (!bytes_to_u64(bytes_cut(&text, (uint8_t)separators[0]), 10000000, &iterations) || iterations == 0)
 		return fault_set(why, FAULT_OPERATOR, "the number of iterations is wrong");
 	key_r->iterations = (uint32_t)iterations;
+	key_r->has_second = false;
 	if (!decode(bytes_cut(&text, (uint8_t)separators[1]), key_r->salt, 1, USERS_SALT_MAX, &key_r->salt_size))
 		return fault_set(why, FAULT_OPERATOR, "the salt is wrong");
 	if (!decode(bytes_cut(&text, (uint8_t)separators[2]), key_r->stored, USERS_KEY_SIZE, USERS_KEY_SIZE, &n) ||
@@ -89,8 +90,23 @@ bool users_key_parse(struct bytes text, const char separators[3], struct users_k
 	return true;
 }
 
+/* TEXT is STOREDKEY:SERVERKEY. */
+static bool parse_second_keys(struct bytes text, struct users_key *key, struct fault *why)
+{
+	size_t n;
+
+	key->has_second = true;
+	if (!decode(bytes_cut(&text, ':'), key->second_stored, USERS_KEY_SIZE, USERS_KEY_SIZE, &n))
+		return fault_set(why, FAULT_OPERATOR, "the second StoredKey is wrong");
+	if (!decode(text, key->second_server, USERS_KEY_SIZE, USERS_KEY_SIZE, &n))
+		return fault_set(why, FAULT_OPERATOR, "the second ServerKey is wrong");
+	return true;
+}
+
 bool users_line_parse(struct bytes line, struct users_line *line_r, struct fault *why)
 {
+	size_t comma;
+
 	*line_r = (struct users_line){ 0 };
 	if (typed_is_comment(line))
 		return true;
@@ -98,7 +114,13 @@ bool users_line_parse(struct bytes line, struct users_line *line_r, struct fault
 	line = typed_before_remark(line);
 	if (line_r->name.n == 0 || line_r->name.n > USERS_NAME_MAX || !bytes_starts(line, scheme))
 		return fault_set(why, FAULT_OPERATOR, "is not NAME:SCRAM-SHA-256$ITERATIONS:SALT$STOREDKEY:SERVERKEY");
-	return users_key_parse(bytes_from(line, scheme.n), ":$:", &line_r->key, why);
+	line = bytes_from(line, scheme.n);
+	comma = bytes_find(line, ',');
+	if (!users_key_parse(bytes_sub(line, 0, comma), ":$:", &line_r->key, why))
+		return false;
+	if (comma == line.n)
+		return true;
+	return parse_second_keys(bytes_from(line, comma + 1), &line_r->key, why);
 }
 
 void users_key_write(struct buffer *to, const struct users_key *key)
@@ -118,6 +140,12 @@ void users_line_write(struct buffer *to, struct bytes name, const struct users_k
 	buffer_add(to, name);
 	buffer_add_u8(to, ':');
 	users_key_write(to, key);
+	if (key->has_second) {
+		buffer_add_u8(to, ',');
+		base64_encode(to, bytes_make(key->second_stored, USERS_KEY_SIZE));
+		buffer_add_u8(to, ':');
+		base64_encode(to, bytes_make(key->second_server, USERS_KEY_SIZE));
+	}
 	buffer_add_u8(to, '\n');
 }
 
@@ -137,12 +165,32 @@ bool users_key_make(struct bytes password, uint32_t iterations, struct users_key
 	return users_derive(password, key_r, NULL) || fault_set(why, FAULT_OPERATOR, "cannot derive the keys");
 }
 
+bool users_key_add_second(struct users_key *key, struct bytes second, struct fault *why)
+{
+	struct users_key derived = *key;
+
+	if (!users_check_password(second, why))
+		return false;
+	if (!users_derive(second, &derived, NULL))
+		return fault_set(why, FAULT_OPERATOR, "cannot derive the keys");
+	memcpy(key->second_stored, derived.stored, USERS_KEY_SIZE);
+	memcpy(key->second_server, derived.server, USERS_KEY_SIZE);
+	key->has_second = true;
+	return true;
+}
+
+bool users_key_has_stored(const struct users_key *key, const uint8_t stored[USERS_KEY_SIZE])
+{
+	if (CRYPTO_memcmp(stored, key->stored, USERS_KEY_SIZE) == 0)
+		return true;
+	return key->has_second && CRYPTO_memcmp(stored, key->second_stored, USERS_KEY_SIZE) == 0;
+}
+
 bool users_key_matches(const struct users_key *key, struct bytes password)
 {
 	struct users_key derived = *key;
 
-	return users_derive(password, &derived, NULL) &&
-	       CRYPTO_memcmp(derived.stored, key->stored, USERS_KEY_SIZE) == 0 && password.n > 0;
+	return users_derive(password, &derived, NULL) && users_key_has_stored(key, derived.stored) && password.n > 0;
 }
 
 static bool check_name(struct bytes name, struct fault *why)
@@ -233,6 +281,17 @@ bool users_set_password(const char *path, struct bytes name, struct bytes passwo
 	if (read_key(path, name, &key, &(struct fault){ 0 }) && key.iterations > iterations)
 		iterations = key.iterations;
 	return users_key_make(password, iterations, &key, why) && users_set_key(path, name, &key, why);
+}
+
+bool users_add_second_password(const char *path, struct bytes name, struct bytes second, struct fault *why)
+{
+	struct users_key key;
+
+	if (!read_key(path, name, &key, why))
+		return false;
+	if (!users_key_add_second(&key, second, why))
+		return false;
+	return users_set_key(path, name, &key, why);
 }
 
 bool users_delete(const char *path, struct bytes name, struct fault *why)

@@ -22,6 +22,10 @@ void users_key_write(struct buffer *to, const struct users_key *key);
 bool users_check_password(struct bytes password, struct fault *why);
 /* A key with a new salt. False with WHY: the password is not allowed. */
 bool users_key_make(struct bytes password, uint32_t iterations, struct users_key *key_r, struct fault *why);
+/* Give *KEY the keys of a SECOND password. False with WHY: it is not allowed. */
+bool users_key_add_second(struct users_key *key, struct bytes second, struct fault *why);
+/* Whether STORED is the StoredKey of one of KEY's passwords. It takes constant time. */
+bool users_key_has_stored(const struct users_key *key, const uint8_t stored[USERS_KEY_SIZE]);
 bool users_key_matches(const struct users_key *key, struct bytes password);
 /* Fill in StoredKey and ServerKey for the salt and the iterations of *KEY (RFC 5802 section 3). CLIENT_R, unless it is
  * NULL, receives the ClientKey. */

@@ -18,7 +18,7 @@
 	{ "queue_copy_server", "T", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RESTART,
 	  "Server that stores the copies of the mail queues; the same on all hosts" },
 	{ "queue_copy_secret", "T", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RESTART | KEY_PASSWORD,
-	  "Secret of at least 32 characters that encrypts and authenticates those copies, for admin.conf only; the same on all hosts" },
+	  "Secret of at least 32 characters that encrypts and authenticates those copies, for admin.conf only; the same on all hosts. Further words of that length also decrypt" },
 	{ "slow_member_ms", "B", CONFIG_NUMBER, "200", 0, 60000, NULL, KEY_RELOAD | KEY_OF_SERVER,
 	  "Milliseconds of sustained delay from which a member can count as [slow](cluster.md#slow-and-flapping-members); 0: no member counts as slow or flapping" },
 	{ "slow_member_copies", "B", CONFIG_NUMBER, "2", 1, 8, NULL, KEY_RELOAD | KEY_OF_SERVER,

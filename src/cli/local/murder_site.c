@@ -54,7 +54,7 @@ static bool add_server_file_line(struct buffer *to, const char *server, const st
 
 	if (account == NULL || password == NULL)
 		return fault_set(why, FAULT_CLIENT, "%s needs mupdate_authname and mupdate_password", config_path(c));
-	return server_file_add_line(to, server, bytes_of(account), bytes_of(password), why);
+	return server_file_add_line(to, server, bytes_of(account), bytes_of(password), BYTES_NONE, why);
 }
 
 /* The members of a server share an account, and so do all frontends, and all login processes. */

@@ -29,4 +29,4 @@ layer_sources += files(
   'setup_units.c',
   'setup_writers.c',
 )
-layer_dirs = ['hosts', 'move', 'programs', 'settings', 'site']
+layer_dirs = ['hosts', 'move', 'programs', 'secrets', 'settings', 'site']

@@ -9,6 +9,7 @@
 
 #include "clock.h"
 #include "file.h"
+#include "rotation.h"
 #include "settings_trial.h"
 #include "settings_view.h"
 #include "setup_backends.h"
@@ -109,9 +110,10 @@ bool setup_plan_settle(struct setup *s, struct fault *why)
 /* A host that follows the plan has received these. */
 static bool write_secrets(struct setup *s, struct fault *why)
 {
-	return s->follows || (file_make_dirs(arena_printf(&s->arena, "%s/private", s->dir), 0700, why) &&
-	                      file_make_dirs(arena_printf(&s->arena, "%s/passwords", s->dir), 0700, why) &&
-	                      setup_make_accounts(s, why) && setup_make_certificates(s, why));
+	return s->follows ||
+	       (file_make_dirs(arena_printf(&s->arena, "%s/private", s->dir), 0700, why) &&
+	        file_make_dirs(arena_printf(&s->arena, "%s/passwords", s->dir), 0700, why) &&
+	        rotation_write_files(s, why) && setup_make_accounts(s, why) && setup_make_certificates(s, why));
 }
 
 /* Neither the plan nor a host's folder changes before all folders are known to be free of conflicts. */
@@ -205,7 +207,7 @@ static bool share_plan(struct setup *s, struct fault *why)
 
 		if (!request_new_run(s, why) || !plan_publish(s, host_summary(s), why))
 			return false;
-		s->has_new_authority = authority.n > 0 &&
+		s->has_new_authority = authority.n > 0 && rotation_stage(s) == ROTATION_NONE &&
 		                       !bytes_equal(authority,
 		                                    json_get_bytes(json_object_get(s->revision, "files"), "ca.pem"));
 		hosts_await_fetch(s, before);
@@ -216,6 +218,11 @@ static bool share_plan(struct setup *s, struct fault *why)
 	return host_forget_applied(s, why) && await_old_directory_stop(s, why) && host_leave_old_directory(s, why);
 }
 
+static bool start_own_folder(struct setup *s, const struct setup_folder *own, struct fault *why)
+{
+	return setup_start(s, own->path, why) && rotation_finish_on_host(s, own, why);
+}
+
 static bool start_own_host(struct setup *s, const struct setup_folder *folders, size_t own, struct fault *why)
 {
 	bool ok;
@@ -224,7 +231,7 @@ static bool start_own_host(struct setup *s, const struct setup_folder *folders, 
 		return s->has_started = share_plan(s, why);
 	s->before_install = share_plan;
 	ok = (host_is_in_maintenance(s, s->hosts.at[own]) ? share_plan(s, why) && host_enter_maintenance(s, why)
-	                                                  : setup_start(s, folders[own].path, why)) &&
+	                                                  : start_own_folder(s, &folders[own], why)) &&
 	     host_note_applied(s, why);
 	s->has_started = ok;
 	if (ok)

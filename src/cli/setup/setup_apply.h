@@ -44,6 +44,13 @@ struct setup_folder *setup_write_folders(struct setup *s, struct fault *why);
 /* Do that for a site with a domain, publish the plan, apply it on this host, and wait for the others. */
 bool site_apply(struct setup *s, struct fault *why);
 
+/* cmd_host.c */
+
+/* The options of a command that changes the site on this host in steps (plan_steps.h). */
+struct setup host_command_options(const struct args *a);
+/* False with WHY: this process cannot do that. */
+bool host_check_is_on_site(struct fault *why);
+
 /* setup_advice.c */
 
 /* Print the commands that install the folders, and what follows them. */

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "file.h"
+#include "rotation.h"
 #include "server_key.h"
 #include "setup_logins.h"
 #include "site_roles.h"
@@ -98,7 +99,8 @@ bool setup_backends_add_users(struct setup *s, struct setup_folder *f, const str
 
 	for (size_t i = 0; ok && (account = account_at_backends(s, i)) != NULL; i++)
 		ok = (password = setup_password(s, account, why)) != NULL &&
-		     server_file_add_line(&text, m->server, bytes_of(account), bytes_of(password), why);
+		     server_file_add_line(&text, m->server, bytes_of(account), bytes_of(password),
+		                          bytes_of(rotation_second_value(s, account)), why);
 	ok = ok && setup_folder_add(f, arena_printf(&s->arena, "backend-%s" BACKENDS_USERS_ENDING, m->name),
 	                            arena_copy(&s->arena, buffer_bytes(&text)), why);
 	buffer_fini(&text);

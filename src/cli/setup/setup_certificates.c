@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "file.h"
+#include "rotation.h"
 #include "setup_backends.h"
 #include "setup_mx.h"
 #include "site_roles.h"
@@ -17,7 +18,8 @@
 
 struct signer {
 	X509 *cert;
-	EVP_PKEY *key; /* NULL until something is signed: the file may be kept elsewhere */
+	EVP_PKEY *key;    /* NULL until something is signed: the file may be kept elsewhere */
+	const char *stem; /* of the paths of both */
 };
 
 static void release_x509(void *cert)
@@ -67,30 +69,42 @@ static bool load_certificate(struct setup *s, const char *path, X509 **cert_r, s
 	return *cert_r != NULL || openssl_failed(path, "is not a certificate in PEM", why);
 }
 
-static bool save_pem(const char *path, BIO *out, struct fault *why)
+static struct bytes written_pem(BIO *out)
 {
 	char *text;
 	long n = BIO_get_mem_data(out, &text);
 
-	return file_replace(path, bytes_make(text, (size_t)n), 0600, why);
+	return bytes_make(text, (size_t)n);
+}
+
+static bool generate_key(struct setup *s, EVP_PKEY **key_r, struct bytes *pem_r, struct fault *why)
+{
+	BIO *out = until_setup_ends(s, release_bio, BIO_new(BIO_s_secmem()));
+
+	*key_r = until_setup_ends(s, release_pkey, EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256"));
+	if (*key_r == NULL || PEM_write_bio_PrivateKey(out, *key_r, NULL, NULL, 0, NULL, NULL) != 1)
+		return openssl_failed(s->dir, "cannot create a key", why);
+	*pem_r = written_pem(out);
+	return true;
+}
+
+bool setup_make_key(struct setup *s, struct bytes *key_r, struct fault *why)
+{
+	return generate_key(s, &(EVP_PKEY *){ NULL }, key_r, why);
 }
 
 /* The key at PATH, which is made if it is missing. */
 static bool provide_key(struct setup *s, const char *path, EVP_PKEY **key_r, struct fault *why)
 {
+	struct bytes pem = BYTES_NONE;
 	BIO *bio;
 
-	if (setup_exists(path)) {
-		if ((bio = open_pem(s, path, why)) == NULL)
-			return false;
-		*key_r = until_setup_ends(s, release_pkey, PEM_read_bio_PrivateKey(bio, NULL, NULL, NULL));
-		return *key_r != NULL || openssl_failed(path, "is not a private key in PEM", why);
-	}
-	bio = until_setup_ends(s, release_bio, BIO_new(BIO_s_secmem()));
-	*key_r = until_setup_ends(s, release_pkey, EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256"));
-	if (*key_r == NULL || PEM_write_bio_PrivateKey(bio, *key_r, NULL, NULL, 0, NULL, NULL) != 1)
-		return openssl_failed(path, "cannot create a key", why);
-	return save_pem(path, bio, why);
+	if (!setup_exists(path))
+		return generate_key(s, key_r, &pem, why) && file_replace(path, pem, 0600, why);
+	if ((bio = open_pem(s, path, why)) == NULL)
+		return false;
+	*key_r = until_setup_ends(s, release_pkey, PEM_read_bio_PrivateKey(bio, NULL, NULL, NULL));
+	return *key_r != NULL || openssl_failed(path, "is not a private key in PEM", why);
 }
 
 static bool add_x509_extension(X509 *cert, X509 *issuer, int nid, const char *value)
@@ -124,32 +138,63 @@ static X509 *draft_certificate(struct setup *s, const char *name, EVP_PKEY *key,
 	return ok ? cert : NULL;
 }
 
-static bool sign_and_save(struct setup *s, X509 *cert, const struct signer *by, const char *path, struct fault *why)
+static bool sign_certificate(struct setup *s, X509 *cert, const struct signer *by, struct bytes *pem_r,
+                             struct fault *why)
 {
 	BIO *out = until_setup_ends(s, release_bio, BIO_new(BIO_s_mem()));
 
 	if (X509_set_issuer_name(cert, X509_get_subject_name(by->cert)) != 1 ||
 	    X509_sign(cert, by->key, EVP_sha256()) <= 0 || PEM_write_bio_X509(out, cert) != 1)
-		return openssl_failed(path, "cannot sign", why);
-	return save_pem(path, out, why);
+		return openssl_failed(s->dir, "cannot sign a certificate", why);
+	*pem_r = written_pem(out);
+	return true;
+}
+
+static bool sign_and_save(struct setup *s, X509 *cert, const struct signer *by, const char *path, struct fault *why)
+{
+	struct bytes pem = BYTES_NONE;
+
+	return sign_certificate(s, cert, by, &pem, why) && file_replace(path, pem, 0600, why);
+}
+
+/* Give CA, which has its key, a certificate that is not signed yet. */
+static bool draft_authority(struct setup *s, struct signer *ca, const char *name, struct fault *why)
+{
+	ca->cert = draft_certificate(s, name, ca->key, AUTHORITY_DAYS);
+	if (ca->cert == NULL ||
+	    !add_x509_extension(ca->cert, ca->cert, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") ||
+	    !add_x509_extension(ca->cert, ca->cert, NID_key_usage, "critical,keyCertSign,cRLSign"))
+		return openssl_failed(s->dir, "cannot create the CA", why);
+	return true;
+}
+
+bool setup_make_authority(struct setup *s, const char *suffix, struct bytes *certificate_r, struct bytes *key_r,
+                          struct fault *why)
+{
+	struct signer ca = { 0 };
+
+	if (!generate_key(s, &ca.key, key_r, why))
+		return false;
+	if (!draft_authority(s, &ca, arena_printf(&s->arena, "Roost authority %s", suffix), why))
+		return false;
+	return sign_certificate(s, ca.cert, &ca, certificate_r, why);
 }
 
 static bool provide_authority(struct setup *s, struct signer *ca, struct fault *why)
 {
-	const char *path = arena_printf(&s->arena, "%s/ca.pem", s->dir);
+	const bool has_next = setup_exists(arena_printf(&s->arena, "%s/" NEXT_AUTHORITY_STEM ".pem", s->dir));
+	const char *path;
 
+	ca->stem = arena_printf(&s->arena, "%s/%s", s->dir, has_next ? NEXT_AUTHORITY_STEM : "ca");
+	path = arena_printf(&s->arena, "%s.pem", ca->stem);
 	if (setup_exists(path))
 		return load_certificate(s, path, &ca->cert, why);
 	if (s->old_hosts > 0)
 		return fault_set(why, FAULT_OPERATOR, "%s is missing; put it back: every host has a copy", path);
-	if (!provide_key(s, arena_printf(&s->arena, "%s/ca.key", s->dir), &ca->key, why))
+	if (!provide_key(s, arena_printf(&s->arena, "%s.key", ca->stem), &ca->key, why))
 		return false;
-	ca->cert = draft_certificate(s, arena_printf(&s->arena, "Roost authority of %s", s->mupdates.at[0]), ca->key,
-	                             AUTHORITY_DAYS);
-	if (ca->cert == NULL ||
-	    !add_x509_extension(ca->cert, ca->cert, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") ||
-	    !add_x509_extension(ca->cert, ca->cert, NID_key_usage, "critical,keyCertSign,cRLSign"))
-		return openssl_failed(path, "cannot create the CA", why);
+	if (!draft_authority(s, ca, arena_printf(&s->arena, "Roost authority of %s", s->mupdates.at[0]), why))
+		return false;
 	return sign_and_save(s, ca->cert, ca, path, why);
 }
 
@@ -163,7 +208,7 @@ static bool is_valid_for_days(const X509 *cert, int days)
 
 static bool prepare_signer(struct setup *s, struct signer *ca, struct fault *why)
 {
-	const char *path = arena_printf(&s->arena, "%s/ca.key", s->dir);
+	const char *path = arena_printf(&s->arena, "%s.key", ca->stem);
 
 	if (ca->key != NULL)
 		return true;

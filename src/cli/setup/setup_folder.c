@@ -13,6 +13,7 @@
 
 #include "config_proposed.h"
 #include "file.h"
+#include "rotation.h"
 #include "setup_backends.h"
 #include "site_files.h"
 #include "site_merge.h"
@@ -163,7 +164,7 @@ static bool compare_setup_file(struct setup *s, const struct setup_folder *f, st
 	else if (file->is_from_settings)
 		file->action = SETUP_EDITED;
 	else
-		file->action = SETUP_BOTH_CHANGED;
+		file->action = rotation_merge_accounts(s, file, present) ? SETUP_UPDATE : SETUP_BOTH_CHANGED;
 	return true;
 }
 

@@ -12,6 +12,7 @@
 #include "installed.h"
 #include "setup_backends.h"
 #include "site_files.h"
+#include "site_hosts.h"
 #include "site_merge.h"
 #include "site_programs.h"
 #include "site_roles.h"
@@ -119,13 +120,14 @@ bool setup_folder_load(struct setup *s, const char *from, struct setup_folder *f
 	       take_mail_files(s, f, from, why) && site_files_load(s, f, from, why);
 }
 
-/* A host keeps its key, so another key is the sign of a mix-up. All that is replaced then is saved. */
-static bool check_same_host(const struct setup *s, struct setup_folder *f, const char *from, struct fault *why)
+/* A key that the plan does not list for this machine is the sign of a mix-up. All that is replaced then is saved. */
+static bool check_same_host(struct setup *s, struct setup_folder *f, const char *from, struct fault *why)
 {
 	bool is_another = false;
 
 	for (size_t i = 0; i < f->count; i++)
-		is_another |= f->files[i].action == SETUP_UPDATE && strcmp(f->files[i].name, "key.pem") == 0;
+		is_another |= f->files[i].action == SETUP_UPDATE && strcmp(f->files[i].name, "key.pem") == 0 &&
+		              !host_is_own_key(s, f->files[i].content);
 	for (size_t i = 0; is_another && i < f->count; i++) {
 		if (f->files[i].action == SETUP_UPDATE)
 			f->files[i].action = SETUP_BOTH_CHANGED;

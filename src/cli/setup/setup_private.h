@@ -190,6 +190,8 @@ bool setup_ask(struct setup *s, struct fault *why);
 
 /* Make the passwords and accounts that are missing. */
 bool setup_make_accounts(struct setup *s, struct fault *why);
+/* A random value for the file passwords/NAME. */
+const char *setup_make_secret(struct setup *s, const char *name, struct fault *why);
 /* Make the password of ACCOUNT if it is missing, unless IS_IN_USE. */
 bool setup_provide_password(struct setup *s, const char *account, bool is_in_use, struct fault *why);
 const char *setup_password(struct setup *s, const char *account, struct fault *why);
@@ -198,6 +200,10 @@ const char *setup_password(struct setup *s, const char *account, struct fault *w
 
 /* Make the CA, and the certificates that are missing, do not fit or are to be renewed. */
 bool setup_make_certificates(struct setup *s, struct fault *why);
+/* Make a private key, or a CA whose name ends with SUFFIX. The results are in PEM, and are not stored. */
+bool setup_make_key(struct setup *s, struct bytes *key_r, struct fault *why);
+bool setup_make_authority(struct setup *s, const char *suffix, struct bytes *certificate_r, struct bytes *key_r,
+                          struct fault *why);
 
 /* setup_renew.c */
 

@@ -6,6 +6,7 @@
 #include "file.h"
 #include "murder_private.h"
 #include "password_hash.h"
+#include "rotation.h"
 #include "setup_backends.h"
 #include "setup_copies.h"
 #include "setup_logins.h"
@@ -37,22 +38,31 @@ const char *setup_password(struct setup *s, const char *account, struct fault *w
 }
 
 /* The keys among the passwords are twice as long. */
+const char *setup_make_secret(struct setup *s, const char *name, struct fault *why)
+{
+	const struct bytes keys = BYTES_LIT(ROLES_TICKET_KEY " " ROLES_DKIM_SECRET " " BACKENDS_LOGIN_SECRET
+	                                                     " " COPIES_SECRET);
+	char *secret = arena_alloc(&s->arena, 2 * PASSWORD_SIZE + 1);
+
+	if (!murder_make_password(secret, why))
+		return NULL;
+	if (bytes_has_word(keys, bytes_of(name)) && !murder_make_password(secret + PASSWORD_SIZE, why))
+		return NULL;
+	return secret;
+}
+
 bool setup_provide_password(struct setup *s, const char *account, bool is_in_use, struct fault *why)
 {
-	const char *path = password_path(s, account);
-	char *password = arena_alloc(&s->arena, 2 * PASSWORD_SIZE + 1);
+	const char *path = password_path(s, account), *password;
 
 	if (setup_exists(path))
 		return true;
 	if (is_in_use)
 		return fault_set(why, FAULT_OPERATOR, "%s is missing; put it back, as the hosts use that password",
 		                 path);
-	return murder_make_password(password, why) &&
-	       (!bytes_has_word(BYTES_LIT(ROLES_TICKET_KEY " " ROLES_DKIM_SECRET " " BACKENDS_LOGIN_SECRET
-	                                                   " " COPIES_SECRET),
-	                        bytes_of(account)) ||
-	        murder_make_password(password + PASSWORD_SIZE, why)) &&
-	       file_replace(path, bytes_of(arena_printf(&s->arena, "%s\n", password)), 0600, why);
+	if ((password = setup_make_secret(s, account, why)) == NULL)
+		return false;
+	return file_replace(path, bytes_of(arena_printf(&s->arena, "%s\n", password)), 0600, why);
 }
 
 /* The operator may have replaced the generated password of admin with one that is easier to type. */
@@ -63,19 +73,36 @@ static uint32_t setup_key_iterations(const char *account, const char *password)
 	               : USERS_ITERATIONS;
 }
 
+/* Whether ACCOUNT has PASSWORD, and besides it only SECOND, which may be empty. */
+static bool has_passwords(struct users *known, struct bytes account, struct bytes password, struct bytes second)
+{
+	struct users_key key;
+
+	if (known == NULL || !users_lookup(known, account, &key))
+		return false;
+	if (!users_verify(known, account, password))
+		return false;
+	return second.n > 0 ? users_verify(known, account, second) : !key.has_second;
+}
+
 static bool provide_account(struct setup *s, const char *file, const char *account, bool is_in_use, struct fault *why)
 {
 	const char *path = arena_printf(&s->arena, "%s/private/%s", s->dir, file), *password;
+	const struct bytes second = bytes_of(rotation_second_value(s, account));
 	struct users *known;
 	bool is_right;
 
 	if (!setup_provide_password(s, account, is_in_use, why) || (password = setup_password(s, account, why)) == NULL)
 		return false;
 	known = users_open(path, why);
-	is_right = known != NULL && users_verify(known, bytes_of(account), bytes_of(password));
+	is_right = has_passwords(known, bytes_of(account), bytes_of(password), second);
 	users_close(&known);
-	return is_right || users_set_password(path, bytes_of(account), bytes_of(password),
-	                                      setup_key_iterations(account, password), why);
+	if (is_right)
+		return true;
+	if (!users_set_password(path, bytes_of(account), bytes_of(password), setup_key_iterations(account, password),
+	                        why))
+		return false;
+	return second.n == 0 || users_add_second_password(path, bytes_of(account), second, why);
 }
 
 static bool provide_role_secrets(struct setup *s, struct fault *why)

@@ -127,6 +127,8 @@ static bool install_host_files(struct setup *s, const struct host_start *h, stru
 		    !setup_unit_mark(s, h->daemons[i].unit, why))
 			return false;
 	}
+	if (h->has_etcd && setup_is_updated(s, &h->folder, "ca.pem") && !setup_unit_mark(s, "roost-etcd", why))
+		return false;
 	if (setup_gets_account(s, &h->folder, "queue") && !setup_unit_mark(s, "roost-queue", why))
 		return false;
 	if (setup_is_new(&h->folder, SETUP_POSTFIX_FILE) && !setup_unit_mark_for_start(s, "postfix", why))
@@ -215,9 +217,9 @@ static bool start_host_units(struct setup *s, const struct host_start *h, struct
 	    !(setup_unit_mark_for_start(s, "roost-etcd", why) &&
 	      setup_run(s, SETUP_ARGS("systemctl", "stop", "roost-mupdate", "roost-etcd"), NULL, why) != NULL))
 		return false;
-	if (h->has_etcd && !(setup_unit_refresh(s, setup_is_updated(s, &h->folder, "ca.pem") ? "restart" : "start",
-	                                        "roost-etcd", why) &&
-	                     setup_unit_unmark(s, "roost-etcd", why)))
+	if (h->has_etcd &&
+	    !(setup_unit_refresh(s, setup_unit_is_marked(s, "roost-etcd") ? "restart" : "start", "roost-etcd", why) &&
+	      setup_unit_unmark(s, "roost-etcd", why)))
 		return false;
 	if (h->postfix != NULL &&
 	    !(setup_unit_refresh(s, setup_unit_is_marked(s, "roost-queue") ? "restart" : "start", "roost-queue", why) &&

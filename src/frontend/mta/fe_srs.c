@@ -25,6 +25,7 @@ static struct srs_site read_srs_site(struct registry_txn *t, const struct config
 {
 	return (struct srs_site){
 		.key = bytes_of(json_get_text(registry_peek(t, SITE_RECORDS, BYTES_LIT(SRS_RECORD)), "key")),
+		.former_keys = json_get_bytes(registry_peek(t, SITE_RECORDS, BYTES_LIT(SRS_RECORD)), "former_keys"),
 		.domain = srs_domain(config),
 		.now = (uint64_t)clock_wall_s(),
 	};

@@ -6,6 +6,8 @@
 #include <openssl/crypto.h>
 #include <openssl/hmac.h>
 
+#include "words.h"
+
 #define SRS_PREFIX "SRS0="
 #define SRS_HASH_SIZE 5
 #define SECONDS_PER_DAY 86400
@@ -50,17 +52,62 @@ bool srs_encode(const struct srs_site *site, struct bytes sender, struct buffer 
 	return ok;
 }
 
+/* Take the next entry off *REST. Its form is LAST:KEY, where LAST is the latest day of the key's addresses. */
+static bool take_former_key(struct bytes *rest, uint64_t *last_day_r, struct bytes *key_r)
+{
+	if (!words_next(rest, key_r))
+		return false;
+	return bytes_to_u64(bytes_cut(key_r, ':'), UINT32_MAX, last_day_r);
+}
+
+void srs_retire_key(const struct srs_site *site, struct buffer *to)
+{
+	const uint64_t today = site->now / SECONDS_PER_DAY;
+	struct bytes rest = site->former_keys, key;
+	uint64_t last_day;
+
+	if (site->key.n == 0)
+		return;
+	buffer_addf(to, "%" PRIu64 ":%.*s", today + CLOCK_TOLERANCE_DAYS, BYTES_FMT(site->key));
+	while (take_former_key(&rest, &last_day, &key)) {
+		if (today <= last_day + SRS_VALID_DAYS)
+			buffer_addf(to, " %" PRIu64 ":%.*s", last_day, BYTES_FMT(key));
+	}
+}
+
+static bool is_srs_hash(struct bytes key, struct bytes text, const uint8_t given[SRS_HASH_SIZE])
+{
+	uint8_t hash[EVP_MAX_MD_SIZE];
+
+	return hash_srs_text(key, text, hash) && CRYPTO_memcmp(given, hash, SRS_HASH_SIZE) == 0;
+}
+
+/* Whether a key that the site had on DAY has made the hash GIVEN of TEXT. */
+static bool is_hash_of_site(const struct srs_site *site, uint64_t day, struct bytes text,
+                            const uint8_t given[SRS_HASH_SIZE])
+{
+	struct bytes rest = site->former_keys, key;
+	uint64_t last_day;
+
+	while (take_former_key(&rest, &last_day, &key)) {
+		if (day <= last_day && is_srs_hash(key, text, given))
+			return true;
+	}
+	return is_srs_hash(site->key, text, given);
+}
+
 enum srs_result srs_decode(const struct srs_site *site, struct bytes address, struct buffer *to)
 {
 	const uint64_t today = site->now / SECONDS_PER_DAY;
 	struct bytes rest = bytes_from(bytes_sub(address, 0, bytes_rfind(address, '@')), sizeof(SRS_PREFIX) - 1),
-		     domain;
-	uint8_t given[SRS_HASH_SIZE], hash[EVP_MAX_MD_SIZE];
+		     hashed, domain;
+	uint8_t given[SRS_HASH_SIZE];
 	uint64_t day;
 
-	if (!srs_has_prefix(address, site->domain) || !bytes_read_hex(bytes_cut(&rest, '='), given, sizeof(given)) ||
-	    !hash_srs_text(site->key, rest, hash) || CRYPTO_memcmp(given, hash, sizeof(given)) != 0 ||
-	    !bytes_to_u64(bytes_cut(&rest, '='), UINT32_MAX, &day))
+	if (!srs_has_prefix(address, site->domain) || !bytes_read_hex(bytes_cut(&rest, '='), given, sizeof(given)))
+		return SRS_FORGED;
+	hashed = rest;
+	if (!bytes_to_u64(bytes_cut(&rest, '='), UINT32_MAX, &day) || !is_hash_of_site(site, day, hashed, given))
 		return SRS_FORGED;
 	domain = bytes_cut(&rest, '=');
 	buffer_addf(to, "%.*s@%.*s", BYTES_FMT(rest), BYTES_FMT(domain));

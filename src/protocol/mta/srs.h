@@ -10,7 +10,8 @@
 
 struct srs_site {
 	struct bytes key, domain;
-	uint64_t now; /* seconds since 1970 */
+	uint64_t now;             /* seconds since 1970 */
+	struct bytes former_keys; /* from srs_retire_key(); may be empty */
 };
 
 /* Whether ADDRESS is in DOMAIN and begins like a rewritten one. */
@@ -18,6 +19,10 @@ bool srs_has_prefix(struct bytes address, struct bytes domain);
 /* Append the address that stands for SENDER. False, with nothing appended: it would be too long, or SENDER's domain is
  * missing or invalid. */
 bool srs_encode(const struct srs_site *site, struct bytes sender, struct buffer *to);
+
+/* Append the value of FORMER_KEYS for a site that replaces its key now. A former key verifies only addresses that are
+ * dated before its replacement, and is left out when all of these have expired. */
+void srs_retire_key(const struct srs_site *site, struct buffer *to);
 
 enum srs_result { SRS_VALID, SRS_EXPIRED, SRS_FORGED };
 /* Append the sender for which ADDRESS stands, unless it is forged. Its case may have been changed on the way. */

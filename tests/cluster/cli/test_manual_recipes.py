@@ -132,26 +132,14 @@ def reload_daemons(host):
 
 
 def change_password(host, directory, account, password):
-    """Follow the numbered steps of the manual, with the account's row of its table."""
-    def paths(cell):
-        return [path for name in FILE_NAME.findall(cell) for path in host.etc.glob(name)]
-
+    """Follow the manual. On a site with systemd, setup also installs the files and reloads the daemons."""
     section = read("docs/authentication.md").split("### Change the password of a privileged account\n")[1].split("\n#")[0]
-    [(files, keys)] = re.findall(rf"^\|[^|\n]*`{account}` \|(.*)\|(.*)\|$", section, re.M)
-    for step in re.findall(r"^\d\. (.*)", section, re.M):
-        if command := re.match(r"Run `roost (.*?)` for each FILE", step):
-            for path in paths(files):
-                host.roost(*[{"NAME": account, "FILE": path.name}.get(word, word) for word in command[1].split()], input=password, cwd=host.etc)
-        elif step.startswith("Put the new password into the keys"):
-            for path in paths(keys):
-                for key in re.findall(r"`(\w+)`", keys):
-                    set_value(path, key, password)
-        elif step.startswith("Run `systemctl reload 'roost-*.service'`"):
-            reload_daemons(host)
-        elif target := re.match(r"Write the password to `(.*?)`", step):
-            (directory / target[1].replace("NAME", account)).write_text(password + "\n")
-        else:
-            pytest.fail(f"unknown step: {step}")
+    assert f"`{account}`" in section
+    [path] = re.findall(r"^    .* >/etc/roost/setup/(\S+)\n    roost setup$", section, re.M)
+    (directory / path.replace("NAME", account)).write_text(password + "\n")
+    run_setup(directory)
+    host.install()
+    reload_daemons(host)
 
 
 def frontend_port(host, service):
@@ -203,8 +191,3 @@ def test_a_privileged_password_is_changed(tmp_path, account):
             scratch.end_process(process)
         start_daemons(host)
         check_service(host, tmp_path, relay, "restarted")
-
-    run_setup(tmp_path)
-    assert [path for path in host.folder.glob("*.conf") if NEW_PASSWORD in path.read_text()] or account in ("admin", "mta")
-    host.install("--keep")
-    host.roost("config", "check")

@@ -229,6 +229,15 @@ def test_a_copy_without_the_secret_does_not_enter_a_queue():
         wait_for(lambda: other.places() == {queue_id: "incoming"} and other.status()["copied"] == 1, "the owner still sends the original")
 
 
+def test_a_further_word_of_the_secret_opens_earlier_copies():
+    old, new = "the-old-secret-of-sufficient-length", "the-new-secret-of-sufficient-length"
+    with cluster() as m:
+        lost, survivor = m.host("lost", queue_copy_secret=old), m.host("survivor", queue_copy_secret=f"{new} {old}")
+        lost.receive()
+        lost.stop()
+        wait_for(survivor.files, "the copy is taken over", 60)
+
+
 def test_copies_from_a_backup_are_held_and_later_ones_are_sent():
     with cluster() as m:
         lost, survivor = m.host("lost"), m.host("survivor")

@@ -195,6 +195,40 @@ static void both_mechanisms_tell_right_from_wrong(void **state)
 	users_close(&u);
 }
 
+static void assert_passwords(struct users *u, enum sasl_result of_first, enum sasl_result of_second)
+{
+	static const char *const mechanisms[] = { "PLAIN", "SCRAM-SHA-256" };
+	char as[64];
+
+	users_check_now(u);
+	for (size_t i = 0; i < 2; i++) {
+		assert_int_equal(exchange(u, mechanisms[i], "both", "", "second", as), of_second);
+		assert_int_equal(exchange(u, mechanisms[i], "both", "", "wrong", as), SASL_FAIL);
+		assert_int_equal(exchange(u, mechanisms[i], "both", "", "first", as), of_first);
+	}
+}
+
+static void a_second_password_is_valid_until_it_is_removed(void **state)
+{
+	struct users_key key;
+	struct fault why;
+	struct users *u;
+
+	(void)state;
+	assert_true(users_set_password(path, BYTES_LIT("both"), BYTES_LIT("first"), USERS_ITERATIONS, &why));
+	assert_true(users_add_second_password(path, BYTES_LIT("both"), BYTES_LIT("second"), &why));
+	u = users_open(path, &why);
+	assert_passwords(u, SASL_OK, SASL_OK);
+
+	/* The first key stays the same, and the second password is the one that was verified last. */
+	assert_true(users_verify(u, BYTES_LIT("both"), BYTES_LIT("second")));
+	assert_true(users_lookup(u, BYTES_LIT("both"), &key));
+	key.has_second = false;
+	assert_true(users_set_key(path, BYTES_LIT("both"), &key, &why));
+	assert_passwords(u, SASL_OK, SASL_FAIL);
+	users_close(&u);
+}
+
 /* GNU SASL as a client that is bound by tls-exporter to BINDING; the server has "exporter". */
 static enum sasl_result bound_exchange(struct users *u, const char *password, struct bytes binding)
 {
@@ -358,6 +392,7 @@ int main(void)
 		cmocka_unit_test(only_the_right_password_is_right),
 		cmocka_unit_test(deleted_and_unknown_users_are_told),
 		cmocka_unit_test(both_mechanisms_tell_right_from_wrong),
+		cmocka_unit_test(a_second_password_is_valid_until_it_is_removed),
 		cmocka_unit_test(a_client_derives_its_key_once),
 		cmocka_unit_test(scram_plus_is_bound),
 		cmocka_unit_test(who_is_not_there_gets_a_salt),

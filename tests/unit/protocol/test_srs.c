@@ -13,7 +13,7 @@
 
 static struct srs_site site_on_day(uint64_t day)
 {
-	return (struct srs_site){ BYTES_LIT("secret"), BYTES_LIT("example.org"), day * DAY };
+	return (struct srs_site){ .key = BYTES_LIT("secret"), .domain = BYTES_LIT("example.org"), .now = day * DAY };
 }
 
 static enum srs_result decode_as(struct srs_site site, struct bytes address, const char *sender)
@@ -73,6 +73,32 @@ static void each_change_makes_a_forgery(void **state)
 	buffer_fini(&address);
 }
 
+static void a_former_key_verifies_only_earlier_addresses(void **state)
+{
+	struct srs_site old = site_on_day(20000), new = site_on_day(20010);
+	struct buffer earlier = { 0 }, later = { 0 }, former = { 0 }, next = { 0 };
+
+	assert_true(srs_encode(&old, BYTES_LIT("pat@example.net"), &earlier));
+	srs_retire_key(&old, &former);
+	old.now = new.now;
+	assert_true(srs_encode(&old, BYTES_LIT("pat@example.net"), &later));
+	new.key = BYTES_LIT("another");
+	new.former_keys = buffer_bytes(&former);
+	assert_int_equal(decode_as(new, buffer_bytes(&earlier), "pat@example.net"), SRS_VALID);
+	assert_int_equal(decode_as(new, buffer_bytes(&later), ""), SRS_FORGED);
+
+	srs_retire_key(&new, &next);
+	assert_true(bytes_equal_str(buffer_bytes(&next), "20011:another 20001:secret"));
+	buffer_clear(&next);
+	new.now = UINT64_C(20023) * DAY;
+	srs_retire_key(&new, &next);
+	assert_true(bytes_equal_str(buffer_bytes(&next), "20024:another"));
+	buffer_fini(&earlier);
+	buffer_fini(&later);
+	buffer_fini(&former);
+	buffer_fini(&next);
+}
+
 static void some_senders_cannot_be_rewritten(void **state)
 {
 	const struct srs_site site = site_on_day(20000);
@@ -94,6 +120,7 @@ int main(void)
 		cmocka_unit_test(any_local_part_comes_back),
 		cmocka_unit_test(an_address_is_valid_in_lower_case_and_for_three_weeks),
 		cmocka_unit_test(each_change_makes_a_forgery),
+		cmocka_unit_test(a_former_key_verifies_only_earlier_addresses),
 		cmocka_unit_test(some_senders_cannot_be_rewritten),
 	};
 

@@ -9,6 +9,8 @@
 #include "copy_service.h"
 #include "cursor.h"
 #include "keyring.h"
+#include "separation.h"
+#include "words.h"
 
 enum { MARK_HELD = 1, MARK_FINAL = 2 };
 
@@ -45,9 +47,21 @@ struct record_place {
 	struct copy_mark mark;
 };
 
-static struct seal_key key_of_record(const struct copy_service *s, const struct record_place *place, struct bytes salt)
+/* Take the next secret off *REST, which begins as the value of queue_copy_secret. Earlier releases had only one, which
+ * could contain spaces, so a value with a short word is not split. */
+static struct bytes take_copy_secret(struct bytes *rest)
 {
-	const struct bytes secret = bytes_of(config_string(s->config, "queue_copy_secret"));
+	struct bytes secret = *rest;
+
+	if (check_secret_words(*rest, &(struct fault){ 0 }))
+		(void)words_next(rest, &secret);
+	else
+		*rest = BYTES_NONE;
+	return secret;
+}
+
+static struct seal_key key_of_record(struct bytes secret, const struct record_place *place, struct bytes salt)
+{
 	struct buffer text = { 0 };
 	struct seal_key key;
 	bool ok;
@@ -68,7 +82,8 @@ static void write_sealed_record(const struct copy_service *s, const struct recor
 	const bool is_head = place->piece == COPIES_HEAD;
 	uint8_t salt[SEAL_SALT_SIZE];
 	const int has_salt = RAND_bytes(salt, sizeof(salt));
-	const struct seal_key key = key_of_record(s, place, bytes_make(salt, sizeof(salt)));
+	struct bytes secrets = bytes_of(config_string(s->config, "queue_copy_secret"));
+	const struct seal_key key = key_of_record(take_copy_secret(&secrets), place, bytes_make(salt, sizeof(salt)));
 
 	assert(has_salt == 1);
 	buffer_add_bytes32(to, bytes_of(place->id));
@@ -83,9 +98,16 @@ static void write_sealed_record(const struct copy_service *s, const struct recor
 static bool open_sealed_record(const struct copy_service *s, const struct record_place *place, struct bytes sealed,
                                struct buffer *to)
 {
-	const struct seal_key key = key_of_record(s, place, bytes_sub(sealed, 0, SEAL_SALT_SIZE));
+	struct bytes secrets = bytes_of(config_string(s->config, "queue_copy_secret"));
 
-	return unseal_block(&key, 0, bytes_from(sealed, SEAL_SALT_SIZE), to);
+	while (secrets.n > 0) {
+		const struct seal_key key = key_of_record(take_copy_secret(&secrets), place,
+		                                          bytes_sub(sealed, 0, SEAL_SALT_SIZE));
+
+		if (unseal_block(&key, 0, bytes_from(sealed, SEAL_SALT_SIZE), to))
+			return true;
+	}
+	return false;
 }
 
 void copy_write_piece(const struct copy_service *s, const char *id, struct bytes file, uint32_t piece,

@@ -7,18 +7,17 @@
 #include "setup_apply.h"
 #include "site_hosts.h"
 
-static struct setup host_options(const struct args *a)
+struct setup host_command_options(const struct args *a)
 {
 	return (struct setup){ .arena.is_secret = true,
 		               .dir = SETUP_SITE_DIR,
-		               .conflict = setup_chosen_conflict(a),
 		               .days = SETUP_DAYS,
 		               .wait_s = args_number(a, "--wait", SETUP_WAIT_S),
 		               .starts_hosts = true,
 		               .changes_hosts = true };
 }
 
-static bool check_is_on_site(struct fault *why)
+bool host_check_is_on_site(struct fault *why)
 {
 	struct setup s = { .dir = SETUP_SITE_DIR };
 	const bool ok = setup_can_start(&s, why) &&
@@ -40,9 +39,10 @@ static bool adopt_edits_if(bool has_new_host, const struct setup *options)
 
 static bool run_host_change(const struct args *a, struct fault *why)
 {
-	const struct setup options = host_options(a);
+	struct setup options = host_command_options(a);
 
-	if (!check_is_on_site(why))
+	options.conflict = setup_chosen_conflict(a);
+	if (!host_check_is_on_site(why))
 		return false;
 	switch ((enum host_action)a->command->action) {
 	case HOST_ADD:
@@ -127,7 +127,7 @@ static bool run_host_list(const struct args *a, struct fault *why)
 
 static bool run_host_serve(const struct args *a, struct fault *why)
 {
-	if (!check_is_on_site(why))
+	if (!host_check_is_on_site(why))
 		return false;
 	if (args_has(a, "--before-start"))
 		host_service_check();

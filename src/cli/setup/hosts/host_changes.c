@@ -407,7 +407,12 @@ static enum step_result step_replace(struct setup *s, const void *request, struc
 
 bool hosts_replace(const struct setup *options, const char *old, const char *new, struct fault *why)
 {
-	return plan_steps_run(options, step_replace, &(struct host_request){ .names = &old, .new_name = new }, why);
+	if (!plan_steps_run(options, step_replace, &(struct host_request){ .names = &old, .new_name = new }, why))
+		return false;
+	(void)printf(
+		"\nThe old disk has mail and the site's keys. If you cannot erase it, run `roost setup new-secrets` when "
+		"the new host has joined.\n");
+	return true;
 }
 
 struct leftover_search {
@@ -498,7 +503,7 @@ static enum step_result step_remove(struct setup *s, const void *request, struct
 			return STEP_FAILED;
 		(void)printf(
 			"\n%s is removed. Publish the records of `roost dns` again, and erase its disk, which has mail "
-			"and the site's keys.\n",
+			"and the site's keys.\nIf that disk is lost, run `roost setup new-secrets`.\n",
 			host);
 		if (s->hosts.count == 2)
 			(void)printf("If %s is lost now, the site stops until you run `roost host alone`.\n",

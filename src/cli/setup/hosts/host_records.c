@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "clock.h"
+#include "rotation.h"
 #include "settings_trial.h"
 #include "site_hosts.h"
 
@@ -18,6 +19,7 @@ struct own_report {
 	struct setup *setup;
 	const json_t *host;
 	const char *error;
+	const char *exchange; /* its public key for a new key of the plan */
 	bool is_retired;
 };
 
@@ -84,13 +86,14 @@ static bool write_own_report(void *arg, struct registry_txn *t, struct fault *wh
 	if (host_has_applied(s))
 		registry_set_number(record, "serial", plan_serial(s));
 	registry_set_text(record, "error", bytes_of(r->error));
+	registry_set_text(record, "exchange", bytes_of(r->exchange));
 	(void)json_object_set_new(record, "addresses", own_addresses(s));
 	return true;
 }
 
 void host_report(struct setup *s, const char *error)
 {
-	struct own_report r = { .setup = s, .host = plan_own_host(s), .error = error };
+	struct own_report r = { .setup = s, .host = plan_own_host(s), .error = error, .exchange = plan_key_answer(s) };
 	char *ascii = error != NULL ? arena_str(&s->arena, bytes_of(error)) : NULL;
 
 	/* A message may have been cut within a character. */

@@ -86,14 +86,30 @@ static const char *short_key_digest(struct setup *s, struct bytes digest)
 	return arena_adopt_str(&s->arena, &text);
 }
 
-const char *host_key_digest(struct setup *s, const char *host)
+const char *host_digest_of_key(struct setup *s, struct bytes key)
 {
 	uint8_t digest[SHA256_DIGEST_LENGTH];
+
+	return short_key_digest(s, bytes_make(SHA256(key.p, key.n, digest), sizeof(digest)));
+}
+
+/* A machine is known by its first key, also after it has got new ones. */
+static const char *first_key_digest(const struct setup *s, const char *digest)
+{
+	const char *first = json_get_text(json_object_get(s->host_table, "renewed_keys"), digest);
+
+	if (first[0] == '\0')
+		first = json_get_text(json_object_get(plan_summary(s), "renewed_keys"), digest);
+	return first[0] != '\0' ? first : digest;
+}
+
+const char *host_key_digest(struct setup *s, const char *host)
+{
 	struct bytes key;
 
 	if (!setup_read(s, arena_printf(&s->arena, "%s/private/%s.key", s->dir, host), &key, NULL))
 		return "";
-	return short_key_digest(s, bytes_make(SHA256(key.p, key.n, digest), sizeof(digest)));
+	return first_key_digest(s, host_digest_of_key(s, key));
 }
 
 /* setup_folder.c records the digest of the key that it has offered, even if the operator uses another. */
@@ -101,7 +117,23 @@ const char *host_own_key_digest(struct setup *s)
 {
 	struct bytes digest;
 
-	return setup_read(s, HOST_STATE_DIR "/key.pem", &digest, NULL) ? short_key_digest(s, digest) : "none";
+	if (!setup_read(s, HOST_STATE_DIR "/key.pem", &digest, NULL))
+		return "none";
+	return first_key_digest(s, short_key_digest(s, digest));
+}
+
+bool host_is_own_key(struct setup *s, struct bytes key)
+{
+	return strcmp(first_key_digest(s, host_digest_of_key(s, key)), host_own_key_digest(s)) == 0;
+}
+
+bool host_table_renew_key(struct setup *s, const char *host, struct bytes key, struct fault *why)
+{
+	if (!json_is_object(json_object_get(s->host_table, "renewed_keys")))
+		(void)json_object_set_new(s->host_table, "renewed_keys", json_object());
+	registry_set_text(json_object_get(s->host_table, "renewed_keys"), host_digest_of_key(s, key),
+	                  bytes_of(host_key_digest(s, host)));
+	return host_table_write(s, why);
 }
 
 void host_table_retire(struct setup *s, const char *host)
@@ -161,6 +193,7 @@ json_t *host_summary(struct setup *s)
 	}
 	registry_set_text(summary, "service_address", bytes_of(s->service_address));
 	registry_set_number(summary, "removed_daemons", s->removed.count);
+	(void)json_object_set(summary, "renewed_keys", json_object_get(s->host_table, "renewed_keys"));
 	(void)json_object_update(summary, json_object_get(s->host_table, "moved"));
 	return setup_keep_json(s, summary);
 }

@@ -10,14 +10,16 @@
 
 #include "base64.h"
 #include "file.h"
+#include "rotation.h"
 #include "site_hosts.h"
 #include "site_settings.h"
 #include "utf8.h"
 
 /* The CA's key travels only in invitations, so that the operator can keep it elsewhere. */
-#define UNSHARED_FILES "private/finished " PLAN_KEY_FILE
+#define UNSHARED_FILES "private/finished " PLAN_KEY_FILE " " NEXT_PLAN_KEY_FILE
 /* They record steps that are done, and change no host's files. */
-#define MARKER_FILES "private/backed-up private/converted private/dkim.imported"
+#define MARKER_FILES \
+	"private/backed-up private/converted private/dkim.imported " ROTATION_REQUEST_FILE " " ROTATION_END_FILE
 /* A stored file has an effect only through the setting that has its digest. */
 #define SETTINGS_RECORD_FILES "private/edits/* private/files/* private/settings.previous private/settings.failure"
 
@@ -65,8 +67,7 @@ static void collect_edited_file(struct plan_collection *c, const char *name, str
 	(void)json_object_set_new(c->files, digest_name, encode_plan_file(offered));
 }
 
-/* Setup and editors leave these. */
-static bool is_spare_copy(struct bytes path)
+bool plan_files_is_spare_copy(struct bytes path)
 {
 	return bytes_ends(path, BYTES_LIT(".old")) || bytes_ends(path, BYTES_LIT("~")) ||
 	       bytes_ends(path, BYTES_LIT(".swp"));
@@ -81,7 +82,7 @@ static void collect_plan_file(void *arg, const char *name, struct bytes content)
 		collect_edited_file(c, name, content);
 	else if (bytes_has_word(BYTES_LIT("plan ca.pem"), path) ||
 	         ((bytes_starts(path, BYTES_LIT("passwords/")) || bytes_starts(path, BYTES_LIT("private/"))) &&
-	          !bytes_has_word(BYTES_LIT(UNSHARED_FILES), path) && !is_spare_copy(path)))
+	          !bytes_has_word(BYTES_LIT(UNSHARED_FILES), path) && !plan_files_is_spare_copy(path)))
 		(void)json_object_set_new(c->files, name, encode_plan_file(content));
 }
 
@@ -105,7 +106,7 @@ static bool is_operators_file(const char *name)
 	if (bytes_starts(bytes_of(name), BYTES_LIT("passwords/")))
 		return strchr(name, '@') == NULL;
 	return !bytes_starts(bytes_of(name), BYTES_LIT("private/")) ||
-	       bytes_has_word(BYTES_LIT(HOST_TABLE_FILE " " SITE_SETTINGS_FILE), bytes_of(name));
+	       bytes_has_word(BYTES_LIT(HOST_TABLE_FILE " " ROTATION_FILE " " SITE_SETTINGS_FILE), bytes_of(name));
 }
 
 static const char *find_edit_among(json_t *names, const json_t *base, const json_t *local)

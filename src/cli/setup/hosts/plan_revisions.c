@@ -12,6 +12,7 @@
 #include "file.h"
 #include "keyring.h"
 #include "murder_private.h"
+#include "rotation.h"
 #include "site_hosts.h"
 
 #define PLAN_SEAL_NAME SITE_RECORDS SITE_PLAN_RECORD
@@ -69,7 +70,7 @@ static bool save_revision(struct setup *s, json_t *revision, struct fault *why)
 	if (!file_replace(plan_path(s, PLAN_REVISION_FILE), revision_text(s, revision), 0600, why))
 		return false;
 	s->revision = revision;
-	return true;
+	return plan_key_advance(s, why);
 }
 
 json_t *plan_summary(const struct setup *s)
@@ -126,12 +127,13 @@ static bool read_stored_plan(void *arg, struct registry_txn *t, struct fault *wh
 	struct stored_plan *p = arg;
 	struct setup *s = p->setup;
 	const json_t *record = registry_get(t, SITE_RECORDS, BYTES_LIT(SITE_PLAN_RECORD));
-	struct keyring *keys = keyring_open(plan_path(s, PLAN_KEY_FILE), false, &(struct fault){ 0 });
 	struct buffer sealed = { 0 }, plain = { 0 };
+	struct keyring *keys;
 	uint64_t key_id;
 
 	(void)base64_decode(&sealed, json_get_bytes(record, "sealed"));
 	key_id = sealed_key_id(buffer_bytes(&sealed));
+	keys = keyring_open(plan_key_path(s, key_id), false, &(struct fault){ 0 });
 	p->exists = record != NULL;
 	p->revision = keys != NULL && keyring_unseal(keys, PLAN_SEAL_NAME, buffer_bytes(&sealed), &plain, NULL)
 	                      ? parse_revision(s, arena_adopt(&s->arena, &plain))
@@ -207,6 +209,8 @@ bool plan_pull(struct setup *s, struct fault *why)
 {
 	struct stored_plan p = { .setup = s };
 
+	if (!plan_key_advance(s, why)) /* in case save_revision() was interrupted */
+		return false;
 	if (!plan_directory_run(s, read_stored_plan, &p, why))
 		return s->lacks_directory;
 	if (p.revision != NULL && !s->is_dry_run && !setup_exists(plan_path(s, PLAN_KEY_PROOF_FILE)))
@@ -216,7 +220,7 @@ bool plan_pull(struct setup *s, struct fault *why)
 
 static bool put_sealed_plan(struct setup *s, struct registry_txn *t, const json_t *revision, struct fault *why)
 {
-	struct keyring *keys = keyring_open(plan_path(s, PLAN_KEY_FILE), false, why);
+	struct keyring *keys = keyring_open(plan_key_path(s, plan_key_of_revision(s, revision)), false, why);
 	struct buffer sealed = { 0 }, text = { 0 };
 	bool fits;
 

@@ -27,10 +27,16 @@ bool host_table_write(struct setup *s, struct fault *why);
 /* The row of a host of the plan. It can be changed. */
 json_t *host_table_row(struct setup *s, const char *host);
 bool host_is_in_maintenance(struct setup *s, const char *host);
-/* The digest of HOST's key, which tells it from an earlier host with its id or name. "": it has no key yet. */
+/* The short digest of the content of a key's file. */
+const char *host_digest_of_key(struct setup *s, struct bytes key);
+/* That of HOST's first key, which distinguishes it from an earlier host with its id or name. "": it has no key yet. */
 const char *host_key_digest(struct setup *s, const char *host);
 /* The same for this machine. */
 const char *host_own_key_digest(struct setup *s);
+/* Whether KEY is or was this machine's, or is to replace that. */
+bool host_is_own_key(struct setup *s, struct bytes key);
+/* Record that KEY is about to replace the key of HOST on the same machine, and write the table. */
+bool host_table_renew_key(struct setup *s, const char *host, struct bytes key, struct fault *why);
 /* Record that the machine with HOST's present key no longer belongs to the site. */
 void host_table_retire(struct setup *s, const char *host);
 bool host_was_retired(struct setup *s, const char *host);
@@ -44,6 +50,8 @@ bool host_check_daemon_names(struct setup *s, struct fault *why);
 /* plan_files.c: the shared files of the setup directory, as an object with a member for each path. */
 
 json_t *plan_files_read(struct setup *s, struct fault *why);
+/* Whether PATH is a copy that setup or an editor has left, which is not shared. */
+bool plan_files_is_spare_copy(struct bytes path);
 /* The first file that an operator has changed between these versions, or NULL. */
 const char *plan_files_find_edit(json_t *base, json_t *local);
 /* Write VALUE, which may be NULL, to NAME.old. */

@@ -42,6 +42,7 @@ setup_files = files(
   'files/roundcube-plugin.php',
   'files/roundcube-resolve.php',
   'files/roundcube-store.php',
+  'files/roundcube-untrusted.php',
   'files/rspamd-aliases.conf',
   'files/rspamd-arc.conf',
   'files/rspamd-asn.conf',

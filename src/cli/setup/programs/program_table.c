@@ -84,7 +84,7 @@ const struct site_program site_programs[] = {
 	  .files = PROGRAM_FILES(
 		{ "php-pool.settings", "/etc/php/@PHP@/fpm/pool.d/roost-webmail.conf", NULL },
 		{ "roundcube-config.php", "/etc/roundcube/roost/config.inc.php", "www-data" },
-		{ WEBMAIL_KEY_FILE, "/etc/roundcube/roost/key", "www-data" },
+		{ WEBMAIL_KEY_FILE, WEBMAIL_KEY_PATH, "www-data" },
 		{ "roundcube-book.php", WEBMAIL_PLUGIN_DIR "book.php", NULL },
 		{ "roundcube-cache.php", WEBMAIL_PLUGIN_DIR "cache.php", NULL },
 		{ "roundcube-card.php", WEBMAIL_PLUGIN_DIR "card.php", NULL },
@@ -95,6 +95,7 @@ const struct site_program site_programs[] = {
 		{ "roundcube-expire.php", WEBMAIL_PLUGIN_DIR "expire.php", NULL },
 		{ "roundcube-merge.php", WEBMAIL_PLUGIN_DIR "merge.php", NULL },
 		{ "roundcube-resolve.php", WEBMAIL_PLUGIN_DIR "resolve.php", NULL },
+		{ "roundcube-untrusted.php", WEBMAIL_PLUGIN_DIR "untrusted.php", NULL },
 		{ "roundcube-store.php", WEBMAIL_PLUGIN_DIR "store.php", NULL },
 		{ "roundcube-gc-unit.conf", "/etc/systemd/system/roundcube-gc.service.d/roost.conf", NULL },
 		/* This is last, because running processes load it immediately, and it needs the others. */
@@ -103,7 +104,7 @@ const struct site_program site_programs[] = {
 	{ .name = "nginx", .executable = "nginx", .packages = WEBMAIL_PACKAGES, .unit = "nginx",
 	  .loss = "Webmail, the account page, JMAP and DAV cannot be reached.",
 	  .files = PROGRAM_FILES({ WEBMAIL_FILE, "/etc/nginx/conf.d/roost.conf", NULL },
-	                         { "nginx-hosts.settings", "/etc/nginx/conf.d/roost-hosts.conf", "root" },
+	                         { "nginx-hosts.settings", WEBMAIL_HOSTS_PATH, "root" },
 	                         { "nginx-php.settings", "/etc/nginx/snippets/roost-php.conf", NULL },
 	                         { "nginx-https.settings", "/etc/nginx/snippets/roost-https.conf", NULL },
 	                         { "nginx-proxy.settings", "/etc/nginx/snippets/roost-proxy.conf", NULL }),

@@ -6,12 +6,12 @@
 
 #include "clock.h"
 #include "file.h"
+#include "rotation.h"
 #include "site_programs.h"
 #include "site_setup.h"
 
 #define PHP_VARIABLE "@PHP@"
 #define PHP_FPM_PATH "/usr/sbin/php-fpm"
-#define WEBMAIL_KEY "webmail_key"
 #define WEBMAIL_PEER_PORT "2582"
 #define WEBMAIL_CARRIED_MARK INSTALLED_DIR "/.setup/webmail-carried"
 
@@ -96,10 +96,26 @@ bool webmail_provide_key(struct setup *s, struct fault *why)
 	if (!setup_provide_password(s, WEBMAIL_KEY, is_in_use, why) ||
 	    (key = setup_password(s, WEBMAIL_KEY, why)) == NULL)
 		return false;
-	while (ascii_is_alnum((uint8_t)*key))
+	while (ascii_is_alnum((uint8_t)*key) || *key == ' ')
 		key++;
 	return *key == '\0' ||
-	       fault_set(why, FAULT_OPERATOR, "%s/passwords/" WEBMAIL_KEY " may have only letters and digits", s->dir);
+	       fault_set(why, FAULT_OPERATOR,
+	                 "%s/passwords/" WEBMAIL_KEY " may have only letters and digits, and spaces between keys",
+	                 s->dir);
+}
+
+static const char *first_webmail_key(struct setup *s, const char *keys)
+{
+	return arena_str(&s->arena, bytes_sub(bytes_of(keys), 0, bytes_find(bytes_of(keys), ' ')));
+}
+
+/* As a regular expression. Former keys only verify stored settings, but hosts change to a new one in turn. */
+static const char *accepted_peer_keys(struct setup *s)
+{
+	const char *own = first_webmail_key(s, setup_password(s, WEBMAIL_KEY, NULL));
+	const char *second = first_webmail_key(s, rotation_second_value(s, WEBMAIL_KEY));
+
+	return second[0] != '\0' ? arena_printf(&s->arena, "%s|%s", own, second) : own;
 }
 
 /* A browser's cookie refers to a host by the name of its frontend, which never changes. */
@@ -109,8 +125,12 @@ const char *webmail_variable(struct setup *s, struct bytes name, const char *hos
 
 	if (!bytes_starts(name, BYTES_LIT("WEBMAIL_")))
 		return NULL;
-	if (bytes_equal_str(name, "WEBMAIL_KEY"))
+	if (bytes_equal_str(name, "WEBMAIL_KEYS"))
 		return setup_password(s, WEBMAIL_KEY, NULL); /* webmail_provide_key() has checked it */
+	if (bytes_equal_str(name, "WEBMAIL_KEY"))
+		return first_webmail_key(s, setup_password(s, WEBMAIL_KEY, NULL));
+	if (bytes_equal_str(name, "WEBMAIL_PEER_KEYS"))
+		return accepted_peer_keys(s);
 	if (bytes_equal_str(name, "WEBMAIL_PEER_PORT"))
 		return WEBMAIL_PEER_PORT;
 	if (bytes_equal_str(name, "WEBMAIL_PEER_SERVER"))

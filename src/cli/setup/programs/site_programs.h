@@ -69,7 +69,10 @@ bool programs_start(struct setup *s, const struct setup_folder *f, struct fault 
 #define WEBMAIL_PACKAGES "nginx php-fpm roundcube-sqlite3 roundcube-plugins"
 #define WEBMAIL_INSTALL "DEBIAN_FRONTEND=noninteractive apt-get install " WEBMAIL_PACKAGES
 #define WEBMAIL_FILE "nginx.settings" /* a host's folder has it if the plan has webmail */
+#define WEBMAIL_KEY "webmail_key"
 #define WEBMAIL_KEY_FILE "roundcube-key"
+#define WEBMAIL_KEY_PATH "/etc/roundcube/roost/key"
+#define WEBMAIL_HOSTS_PATH "/etc/nginx/conf.d/roost-hosts.conf"
 #define WEBMAIL_PLUGIN_DIR "/var/lib/roundcube/plugins/roost/"
 
 /* TEXT, which is an executable, a unit or a path of a row, with this host's version of PHP in the place of @PHP@. */

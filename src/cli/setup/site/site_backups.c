@@ -11,6 +11,7 @@
 #include "json_get.h"
 #include "keyring.h"
 #include "public_seal.h"
+#include "rotation.h"
 #include "site_setup.h"
 #include "thread.h"
 
@@ -103,7 +104,7 @@ static bool provide_backup_key(struct setup *s, struct fault *why)
 	struct bytes text;
 	bool is_outdated;
 
-	if (!s->starts_hosts || !setup_exists(INSTALLED_KEY))
+	if (!s->starts_hosts || !setup_exists(INSTALLED_KEY) || rotation_stage(s) >= ROTATION_ACCEPTED)
 		return setup_exists(path) ||
 		       setup_run(s, SETUP_ARGS("roost", "archive", "new-key", path), NULL, why) != NULL;
 	if ((keys = keyring_open(INSTALLED_KEY, false, why)) == NULL)
@@ -129,6 +130,8 @@ static bool provide_recovery_key(struct setup *s, struct fault *why)
 			             "the hosts' files cannot be restored. Keep a copy with that of " SITE_KEY_FILE
 			             ".\n");
 	}
+	if ((s->backup_public_key = rotation_offered_recovery_key(s)) != NULL)
+		return true;
 	if (!public_key_of_file(path, &text, why))
 		return false;
 	s->backup_public_key = arena_str(&s->arena, buffer_bytes(&text));

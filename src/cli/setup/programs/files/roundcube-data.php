@@ -2,7 +2,7 @@
 // From `roost setup --webmail`: the hooks that make Roundcube's database a cache of Roost. A page that shows contacts or
 // settings first loads them, and falls back on the cache. A change succeeds only if Roost has stored it.
 
-foreach (['book', 'cache', 'card', 'contacts', 'dav', 'merge', 'store'] as $name) {
+foreach (['book', 'cache', 'card', 'contacts', 'dav', 'merge', 'store', 'untrusted'] as $name) {
     require_once __DIR__ . "/$name.php";
 }
 

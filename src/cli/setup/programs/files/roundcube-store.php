@@ -26,11 +26,12 @@ class roost_store
     {
     }
 
-    private static function sign($part, $text)
+    // One for each word of the key. The first is the current one.
+    private static function signatures($part, $text)
     {
-        $key = trim((string) @file_get_contents(self::KEY_FILE)) ?: throw new roost_failure('The key of webmail cannot be read.');
+        $keys = trim((string) @file_get_contents(self::KEY_FILE)) ?: throw new roost_failure('The key of webmail cannot be read.');
 
-        return hash_hmac('sha256', "$part\n$text", $key);
+        return array_map(fn ($key) => hash_hmac('sha256', "$part\n$text", $key), preg_split('/ +/', $keys));
     }
 
     private static function piece_name($part, $signature, $number)
@@ -84,18 +85,23 @@ class roost_store
         for ($i = 0, $text = ''; isset($entries[$name = self::piece_name($part, $signature, $i)]); $i++) {
             $text .= $entries[$name];
         }
-        if (!hash_equals(self::sign($part, $text), $signature)) {
+        $key_number = array_search(true, array_map(fn ($right) => hash_equals($right, $signature), self::signatures($part, $text)));
+
+        if ($key_number === false) {
             rcube::raise_error("Roost: the stored $part of a user are ignored, because their signature is wrong", true);
             return null;
         }
-        $stored = json_decode(gzinflate(base64_decode($text)), true);
-        $matches = count(array_intersect_assoc($this->account(), $stored['account'] ?? []));
+        $stored = json_decode((string) @gzinflate(base64_decode($text), self::MAX_JSON_BYTES), true);
+        $matches = count(array_intersect_assoc($this->account(), (array) ($stored['account'] ?? [])));
 
         if ($matches === 0) {
             rcube::raise_error("Roost: the stored $part of a user are ignored, because they are another account's", true);
             return null;
         }
-        if ($matches === 1) {
+        if ($key_number > 0) {
+            $stored['value'] = roost_untrusted::filter($part, $stored['value'] ?? null);
+        }
+        if ($matches === 1 || $key_number > 0) {
             $this->try_to_put($part, $stored['value']);
         }
         return $stored['value'];
@@ -120,7 +126,7 @@ class roost_store
             throw new roost_failure('The settings are larger than 2 MiB.');
         }
         $text = base64_encode(gzdeflate($json));
-        $signature = self::sign($part, $text);
+        $signature = self::signatures($part, $text)[0];
         foreach (str_split($text, self::PIECE_BYTES) as $i => $piece) {
             $pieces[self::piece_name($part, $signature, $i)] = $piece;
         }

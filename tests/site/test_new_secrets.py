@@ -21,12 +21,11 @@ import webmail
 from front_door import ADDRESS, CA, CERTBOT, start_ca
 from internet import OUTSIDE, PASSWORD, message, new_subject
 from registry import Registry
-from roost import wait_for
+from roost import ROOT, wait_for
 
 pytestmark = pytest.mark.skipif(bool(internet.obstacle()), reason=str(internet.obstacle()))
 FRED, ANN, BOB = "fred@example.org", "ann@example.org", "bob@example.org"
 SETUP, LOST = "/etc/roost/setup", "/root/lost"
-SHORT_TICKETS = "echo 'ticket_lifetime_s: 15' >>/etc/roost/frontend.conf; systemctl reload roost-frontend; sync"
 
 
 def join(site, host):
@@ -45,6 +44,7 @@ def site(tmp_path_factory):
         site.set_up(f"--webmail --service-address {ADDRESS}")
         site.publish_host("first.example.org", site.host.address)
         site.sh(CERTBOT)
+        site.sh("roost config set ticket_lifetime_s 15; roost config set queue_takeover_s 30; roost config set oauth_sso_client_secret unguessable")
         others = [site.add_host(name, f"192.0.2.{number}") for number, name in ((2, "second"), (3, "third"))]
         site.sh("roost host add second.example.org third.example.org")
         for host in others:
@@ -73,7 +73,6 @@ def test_the_site_before_the_loss(site):
     assert browser.save("settings", "save-prefs", section="mailbox", mail_pagesize="17") == {"confirmation"}
     site.hosts["second"].sh(f"echo '{PASSWORD}' | roost user add own-program -C /etc/roost/login.conf")
     site.host.until(f"test -e {SETUP}/private/converted && roost status --check", 240)
-    site.hosts["second"].sh("echo 'oauth_sso_client_secret: unguessable' >>/etc/roost/login.conf")
     site.sh("roost backup")
     site.backed_up = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=1)
 
@@ -89,8 +88,6 @@ def test_the_command_refuses_while_a_host_is_down(site):
     lost.boot()
     site.install(lost)
     join(site, lost)
-    for host in site.hosts:
-        host.sh(SHORT_TICKETS)
     site.host.until("roost status --check", 240)
 
 
@@ -255,11 +252,25 @@ def test_the_new_dkim_key_signs_once_dns_has_it(site):
     assert site.sh(f"cat {SETUP}/passwords/*") == passwords
 
 
+def test_the_manual_replaces_the_public_key_and_the_acme_account(site):
+    def shared_account():
+        return site.hosts["second"].sh(f"grep '^account' {SETUP}/private/*.acme")
+
+    def public_key():
+        return site.sh("openssl pkey -pubout -in /etc/roost/public/mail.example.org/privkey.pem")
+
+    [commands] = [block for block in re.findall(r"(?m)(?:^    .*\n)+", (ROOT / "docs/lost-host.md").read_text()) if "certbot" in block]
+    names = re.search(r"Domains: (.*)", site.sh("certbot certificates"))[1].replace(" ", ",")
+    account, key = shared_account(), public_key()
+    site.sh(f"echo 'server = {CA}' >>/etc/letsencrypt/cli.ini")
+    site.sh(commands.replace("...", f"{CERTBOT.removeprefix('certbot certonly')},{names}"))
+    assert public_key() != key
+    wait_for(lambda: shared_account() != account, "the other hosts have the new account", 60, pause=1)
+
+
 def test_a_queue_copy_from_before_is_taken_over(site):
     site.sh(f"roost backup --confirm-key {SETUP}/private/archive.key; roost backup --confirm-key {SETUP}/private/recovery.key")
     site.host.until("roost status --check", 120)
-    for host in site.hosts:
-        host.sh("echo 'queue_takeover_s: 30' | tee -a /etc/roost/backend-*.conf; systemctl reload 'roost-backend@*'")
     site.hosts["third"].erase()
     site.slow.server.set_down(False)
     wait_for(lambda: site.slow.mails(site.deferred), "the lost host's mail is sent", 180, pause=2)

@@ -1,10 +1,8 @@
 /* rotation_advice.c - lists the secrets of a lost disk that only people can replace. It prints names, never values. */
 #include <glob.h>
 #include <stdio.h>
-#include <string.h>
 
-#include "config_keys.h"
-#include "config_lines.h"
+#include "local_edits.h"
 #include "rotation_private.h"
 #include "setup_copies.h"
 #include "site_address.h"
@@ -13,45 +11,28 @@
 
 /* Setup has replaced these. */
 #define OWN_SECRET_KEYS "mupdate_password proxy_password ticket_key dkim_secret login_secret queue_copy_secret"
-#define SHARED_SETTINGS "/private/{settings.conf,storage.conf,settings/*}"
 
-static void add_once(struct setup *s, struct setup_list *list, const char *name)
+struct other_secrets {
+	struct setup_list keys, files;
+};
+
+static void add_once(struct setup_list *list, const char *name)
 {
 	if (!setup_list_has(list, name) && list->count < SETUP_LIST_MAX)
-		list->at[list->count++] = arena_str(&s->arena, bytes_of(name));
+		list->at[list->count++] = name;
 }
 
-static bool is_other_partys_secret(const struct config *c, const struct config_key *key)
+/* ALL may be NULL. */
+static void collect_other_secrets(const struct site_settings *all, struct other_secrets *found)
 {
-	if ((key->rules & KEY_SECRET) == 0 || !config_is_set(c, key->name))
-		return false;
-	if (strcmp(key->name, "smtp_auth_password") == 0)
-		return !bytes_equal_str(bytes_of(config_string(c, "smtp_auth_authname")), SETUP_RELAY_ACCOUNT);
-	return !bytes_has_word(BYTES_LIT(OWN_SECRET_KEYS), bytes_of(key->name));
-}
-
-static void collect_secret_keys(struct setup *s, const char *path, struct setup_list *keys)
-{
-	struct config *c = config_examine(path, &(struct fault){ 0 });
-
-	for (const struct config_key *key = config_keys; c != NULL && key->name != NULL; key++) {
-		if (is_other_partys_secret(c, key))
-			add_once(s, keys, key->name);
+	for (const struct site_setting *x = all != NULL ? all->first : NULL; x != NULL; x = x->next) {
+		if (bytes_has_word(BYTES_LIT(OWN_SECRET_KEYS), bytes_of(x->key)))
+			continue;
+		if (setting_kind_of(x->key) == SETTING_OF_FILE)
+			add_once(&found->files, x->key);
+		else if (setting_is_secret(x->key, x->value))
+			add_once(&found->keys, x->key);
 	}
-	config_free(&c);
-}
-
-/* The paths that match PATTERN. */
-static struct setup_list find_paths(struct setup *s, const char *pattern)
-{
-	struct setup_list paths = { 0 };
-	glob_t found = { 0 };
-
-	(void)glob(pattern, GLOB_BRACE, NULL, &found);
-	for (size_t i = 0; i < found.gl_pathc; i++)
-		add_once(s, &paths, found.gl_pathv[i]);
-	globfree(&found);
-	return paths;
 }
 
 static void print_names(const char *heading, const struct setup_list *names)
@@ -65,15 +46,17 @@ static void print_names(const char *heading, const struct setup_list *names)
 
 static void print_other_parties(struct setup *s)
 {
-	const struct setup_list files = find_paths(s, "{" SETUP_SITE_DIR SHARED_SETTINGS "," SETUP_SITE_DIR
-	                                              "/hosts/*/*.conf," INSTALLED_DIR "/*.conf}");
-	const struct setup_list copied = find_paths(s, SETUP_SITE_DIR "/private/files/*");
-	struct setup_list keys = { 0 };
+	struct other_secrets found = { 0 };
+	struct fault why;
 
-	for (size_t i = 0; i < files.count; i++)
-		collect_secret_keys(s, files.at[i], &keys);
-	print_names("Get new values for these keys from the services that they open:", &keys);
-	print_names("Replace those of these files that have a private key or a password:", &copied);
+	if (!site_settings_read(s, &why))
+		(void)printf("warning: this list lacks the secrets of the site's settings: %s\n", why.what);
+	collect_other_secrets(s->settings, &found);
+	collect_other_secrets(local_edits_of_site(s, true), &found);
+	if (s->alert_ping != NULL)
+		add_once(&found.keys, "alert_ping_url");
+	print_names("Get new values for these keys from the services that they open:", &found.keys);
+	print_names("Replace those of these files that have a private key or a password:", &found.files);
 	if (rotation_read_text(s, "private/" SITE_SMARTHOST_FILE)[0] != '\0')
 		(void)printf(
 			"  - Change the password at the smarthost, and run `roost setup --smarthost-login FILE`.\n");
@@ -104,12 +87,13 @@ static void print_dkim_domains(const struct rotation_result *result)
 		result->dkim_domains);
 }
 
-static void print_public_certificates(struct setup *s)
+static void print_public_certificates(void)
 {
-	struct setup_list names = find_paths(s, "{" SETUP_SITE_DIR "/private/*.public," SETUP_PUBLIC_DIR
-	                                        "/*/privkey.pem}");
+	glob_t found = { 0 };
+	const bool has_any = glob("{" SETUP_SITE_DIR "/private/*.public," SETUP_PUBLIC_DIR "/*/privkey.pem}", GLOB_BRACE, NULL, &found) == 0;
 
-	if (names.count == 0)
+	globfree(&found);
+	if (!has_any)
 		return;
 	(void)printf(
 		"  - Get public certificates with new keys and a new ACME account, and revoke the old ones. Remove any\n"
@@ -149,7 +133,7 @@ void rotation_print_advice(struct setup *s, const struct rotation_result *result
 	(void)printf("\nOnly you can do the following:\n");
 	print_backup_keys(s);
 	print_dkim_domains(result);
-	print_public_certificates(s);
+	print_public_certificates();
 	print_other_parties(s);
 	if (json_get_text(rotation_read(s), "further_cas")[0] != '\0')
 		(void)printf("  - Check the certificates that you have added to " SETUP_SITE_DIR

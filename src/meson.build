@@ -157,7 +157,7 @@ layer_uses = {
   'cli/migration': ['cli/import'],
   'cli/restore': ['dav', 'cli/repository'],
   'cli/undelete': ['cli/collections', 'cli/move', 'cli/store'],
-  'cli/setup': ['jmap', 'mta', 'cli/domains', 'cli/local'],
+  'cli/setup': ['mta', 'cli/domains', 'cli/local'],
   'cli': ['cli/audit', 'cli/trace', 'cli/sharing', 'cli/site_import', 'cli/servers', 'cli/backup', 'cli/migration', 'cli/restore', 'cli/undelete', 'cli/setup'],
 
   'api': ['base', 'kv', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'objects', 'store', 'imported', 'peer', 'registry', 'accounts', 'audit', 'sources', 'tokens', 'cli/users', 'cli/undelete', 'cli', 'dav', 'postfix'],

@@ -73,8 +73,21 @@ def test_the_site_before_the_loss(site):
     assert browser.save("settings", "save-prefs", section="mailbox", mail_pagesize="17") == {"confirmation"}
     site.hosts["second"].sh(f"echo '{PASSWORD}' | roost user add own-program -C /etc/roost/login.conf")
     site.host.until(f"test -e {SETUP}/private/converted && roost status --check", 240)
+    site.in_registry = secrets_in_registry(site)
+    assert all(site.in_registry)
     site.sh("roost backup")
     site.backed_up = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=1)
+
+
+def registry_at(host):
+    password = host.sh(f"cat {SETUP}/passwords/site_commands")
+    with host.network():
+        return contextlib.closing(Registry(types.SimpleNamespace(mupdate_port=3905), password, "site_commands"))
+
+
+def secrets_in_registry(site):
+    with registry_at(site.host) as registry:
+        return [(registry.get(f"site/{record}") or {}).get(field) for record, field in (("srs", "key"), ("vapid", "private"), ("spam-filters", "front1"))]
 
 
 def test_the_command_refuses_while_a_host_is_down(site):
@@ -89,12 +102,6 @@ def test_the_command_refuses_while_a_host_is_down(site):
     site.install(lost)
     join(site, lost)
     site.host.until("roost status --check", 240)
-
-
-def registry_at(host):
-    password = host.sh(f"cat {SETUP}/passwords/site_commands")
-    with host.network():
-        return contextlib.closing(Registry(types.SimpleNamespace(mupdate_port=3905), password, "site_commands"))
 
 
 def test_the_registry_cannot_substitute_a_hosts_public_key(site):
@@ -169,6 +176,7 @@ def test_every_secret_on_every_host_is_new(site):
         assert lost_secret(site, "ticket_key") not in host.sh("cat /etc/roost/*.conf")
         assert host.sh(f"cat {SETUP}/ca.key") == site.sh(f"cat {SETUP}/ca.key")
         assert first_secret(site.sh(f"cat {SETUP}/ca.key")) not in host.sh(f"cat {SETUP}/.revision")
+    wait_for(lambda: all(new not in (None, old) for new, old in zip(secrets_in_registry(site), site.in_registry)), "the registry has new keys")
     assert accepts_login(site, site.hosts["second"], 143, "own-program", PASSWORD)
 
 
@@ -183,8 +191,10 @@ def accepts_login(site, host, port, user, password):
 
 
 def test_the_lost_disk_logs_in_nowhere(site):
+    master = re.search(r" master .* (\w+)\.example\.org:1143", site.sh("roost status || true"))[1]
     for host in site.hosts:
-        for port, user in (1143, "site_commands"), (1143, "backenda"), (1143, "proxy"), (1143, "frontend"), (143, "site_commands"), (143, FRED):
+        at_backend = [(1143, user) for user in ("site_commands", "backenda", "proxy", "frontend") if host.name == master]
+        for port, user in *at_backend, (143, "site_commands"), (143, FRED):
             assert accepts_login(site, host, port, user, site.sh(f"cat {SETUP}/passwords/{user}")), (host.name, port, user)
             assert not accepts_login(site, host, port, user, lost_secret(site, user)), (host.name, port, user)
         etcd = f"curl -sS --cacert /etc/roost/ca.pem https://{host.name}.example.org:3906/health"

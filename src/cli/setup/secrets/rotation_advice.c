@@ -90,7 +90,8 @@ static void print_dkim_domains(const struct rotation_result *result)
 static void print_public_certificates(void)
 {
 	glob_t found = { 0 };
-	const bool has_any = glob("{" SETUP_SITE_DIR "/private/*.public," SETUP_PUBLIC_DIR "/*/privkey.pem}", GLOB_BRACE, NULL, &found) == 0;
+	const bool has_any = glob("{" SETUP_SITE_DIR "/private/*.public," SETUP_PUBLIC_DIR "/*/privkey.pem}",
+	                          GLOB_BRACE, NULL, &found) == 0;
 
 	globfree(&found);
 	if (!has_any)

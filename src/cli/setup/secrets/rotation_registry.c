@@ -12,7 +12,6 @@
 #include "registry_remote.h"
 #include "rotation_private.h"
 #include "srs.h"
-#include "web_push.h"
 
 struct registry_change {
 	struct setup *setup;
@@ -49,21 +48,7 @@ static bool replace_srs_key(struct setup *s, json_t *record, struct fault *why)
 	return true;
 }
 
-/* Clients see the new key in their Session, and subscribe again. */
-static bool replace_push_key(struct registry_txn *t, struct fault *why)
-{
-	struct web_push_pair pair;
-
-	if (registry_get(t, SITE_RECORDS, BYTES_LIT(WEB_PUSH_SITE_RECORD)) == NULL)
-		return true;
-	if (!web_push_generate(&pair))
-		return fault_set(why, FAULT_OPERATOR, "OpenSSL cannot generate a P-256 key");
-	web_push_write_pair(&pair, registry_edit(t, SITE_RECORDS, BYTES_LIT(WEB_PUSH_SITE_RECORD)));
-	explicit_bzero(&pair, sizeof(pair));
-	return true;
-}
-
-/* The record of SRS notes the rotation for all three. Each frontend makes a new token for its lessons. */
+/* The record of SRS notes the rotation for all three. The daemons make the other two again when they are missing. */
 static bool replace_site_keys(void *arg, struct registry_txn *t, struct fault *why)
 {
 	const struct registry_change *c = arg;
@@ -77,7 +62,9 @@ static bool replace_site_keys(void *arg, struct registry_txn *t, struct fault *w
 		return false;
 	if (registry_get(t, SITE_RECORDS, BYTES_LIT(LESSON_TOKENS_RECORD)) != NULL)
 		(void)json_object_clear(registry_edit(t, SITE_RECORDS, BYTES_LIT(LESSON_TOKENS_RECORD)));
-	return replace_push_key(t, why);
+	if (registry_get(t, SITE_RECORDS, BYTES_LIT(WEB_PUSH_SITE_RECORD)) != NULL)
+		registry_remove(t, SITE_RECORDS, BYTES_LIT(WEB_PUSH_SITE_RECORD));
+	return true;
 }
 
 /* The login processes agree on the new word after their reload. */

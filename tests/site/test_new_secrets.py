@@ -13,6 +13,7 @@ import shutil
 import threading
 import types
 import zlib
+from pathlib import Path
 
 import pytest
 
@@ -269,7 +270,7 @@ def test_the_manual_replaces_the_public_key_and_the_acme_account(site):
     def public_key():
         return site.sh("openssl pkey -pubout -in /etc/roost/public/mail.example.org/privkey.pem")
 
-    [commands] = [block for block in re.findall(r"(?m)(?:^    .*\n)+", (ROOT / "docs/lost-host.md").read_text()) if "certbot" in block]
+    [commands] = [block for block in re.findall(r"(?m)(?:^    .*\n)+", Path(ROOT, "docs/lost-host.md").read_text()) if "certbot" in block]
     names = re.search(r"Domains: (.*)", site.sh("certbot certificates"))[1].replace(" ", ",")
     account, key = shared_account(), public_key()
     site.sh(f"echo 'server = {CA}' >>/etc/letsencrypt/cli.ini")

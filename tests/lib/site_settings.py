@@ -46,7 +46,7 @@ def observe(site, host):
     with site.connect(host.address, 25) as connection:
         banner = connection.makefile().readline().strip().split(maxsplit=2)[2]
     with site.imap("fred", name=host.address) as imap:
-        append_limit = int(imap.capability()[1][0].partition(b"APPENDLIMIT=")[2].split()[0])
+        append_limit = int(imap.status("INBOX", "(APPENDLIMIT)")[1][0].split()[-1].rstrip(b")"))
     with site.smtp(host.address, source=OUTSIDE, helo="mx.example.net") as smtp:
         smtp.mail("pat@example.net")
         recipients = smtp.rcpt(LENA)[0], smtp.rcpt("nobody@example.org")[0]
@@ -62,7 +62,8 @@ def observe(site, host):
 
 def assert_decided(site, *hosts):
     running = hosts or [host for host in site.hosts if host.init]
-    assert {host.name: observe(site, host) for host in running} == {host.name: DECIDED for host in running}
+    observed = {host.name: observe(site, host) for host in running}
+    assert observed == {host.name: DECIDED for host in running}, observed
 
 
 def join(site, host):

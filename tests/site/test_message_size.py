@@ -6,7 +6,6 @@ import pytest
 
 import internet
 from packaged import blocks
-from roost import wait_for
 from webmail import logged_in
 
 pytestmark = pytest.mark.skipif(bool(internet.obstacle()), reason=str(internet.obstacle()))
@@ -21,16 +20,16 @@ def site(tmp_path):
 
 
 def limits(site):
-    """Those of Postfix and of the frontend."""
+    """Those of Postfix and of Roost."""
     with site.submission("fred") as smtp, site.imap("fred") as imap:
-        return int(smtp.esmtp_features["size"]), int(imap.capability()[1][0].partition(b"APPENDLIMIT=")[2].split()[0])
+        return int(smtp.esmtp_features["size"]), int(imap.status("INBOX", "(APPENDLIMIT)")[1][0].split()[-1].rstrip(b")"))
 
 
 def test_a_message_above_the_former_limit_arrives(site):
     assert limits(site) == (OLD_LIMIT, OLD_LIMIT)
     [recipe] = blocks("users.md", "Raise the message size")
     site.sh(recipe)
-    wait_for(lambda: limits(site) == (NEW_LIMIT, NEW_LIMIT), "the programs have reloaded")
+    assert limits(site) == (NEW_LIMIT, NEW_LIMIT)
     assert "accepts larger messages" not in site.sh("roost setup")
     assert limits(site) == (NEW_LIMIT, NEW_LIMIT)
 

@@ -25,7 +25,7 @@ const struct new_site_rule new_site_rules[] = {
 	{ "alerts", "yes", SITE_FILE_BACKEND | SITE_FILE_MUPDATE, RULES_ALERTS },
 	{ "registry_keep_s", "15552000" /* 180 days */, SITE_FILE_MUPDATE, RULES_FORGOTTEN_USERS },
 	{ "defaultacl", "none", SITE_FILE_BACKEND, RULES_SETTINGS },
-	{ "domain_admins_keep_names", "yes", NODES, RULES_SETTINGS },
+	{ "domain_admins_keep_names", "yes", NODES | SITE_FILE_COMMANDS, RULES_SETTINGS },
 	{ 0 },
 };
 

@@ -133,9 +133,11 @@ static bool merge_setup_file(struct setup *s, const char *path, struct bytes pre
 	return site_merge(s, path, file->previous, present, file->content, &file->merged);
 }
 
-static const char *offered_path(struct setup *s, const struct setup_folder *f, const struct setup_file *file)
+/* In a host's folder, .setup/NAME.previous would be taken for the digest of NAME.previous. */
+const char *setup_offered_path(struct setup *s, const char *dir, const char *name)
 {
-	return arena_printf(&s->arena, "%s" SITE_PREVIOUS_ENDING, digest_path(s, f, file));
+	return arena_printf(&s->arena, "%s/.setup/%s%s", dir, name,
+	                    strcmp(dir, installed_dir()) == 0 ? SITE_PREVIOUS_ENDING : ".offered");
 }
 
 static bool compare_setup_file(struct setup *s, const struct setup_folder *f, struct setup_file *file,
@@ -152,7 +154,7 @@ static bool compare_setup_file(struct setup *s, const struct setup_folder *f, st
 	(void)setup_read(s, digest_path(s, f, file), &offered, NULL); /* without one the file is the operator's */
 	if (keeps_offered_version(file) && merges_with_offered_version(s, f) &&
 	    !bytes_equal(offered, content_digest(s, file->previous)))
-		(void)setup_read(s, offered_path(s, f, file), &file->previous, NULL);
+		(void)setup_read(s, setup_offered_path(s, f->path, file->name), &file->previous, NULL);
 	if (bytes_equal(present, file->content))
 		file->action = SETUP_SAME;
 	else if (bytes_equal(offered, content_digest(s, file->content)))
@@ -340,7 +342,8 @@ static bool write_setup_file(struct setup *s, const struct setup_folder *f, cons
 	if ((changes || file->action == SETUP_SAME || (file->path == NULL && file->group != NULL)) &&
 	    !give_setup_rights(f, file, path, why))
 		return false;
-	return (!keeps_offered_version(file) || replace_if_changed(s, offered_path(s, f, file), file->content, why)) &&
+	return (!keeps_offered_version(file) ||
+	        replace_if_changed(s, setup_offered_path(s, f->path, file->name), file->content, why)) &&
 	       replace_if_changed(s, digest_path(s, f, file), content_digest(s, file->content), why);
 }
 

@@ -271,6 +271,8 @@ const struct setup_file *setup_folder_find(const struct setup_folder *f, const c
 /* The content that FILE has after setup_folder_write(), which may be the operator's version. */
 bool setup_file_outcome(struct setup *s, const struct setup_folder *f, const struct setup_file *file,
                         struct bytes *content_r, struct fault *why);
+/* The copy of the version of NAME that the last run has offered in DIR. Only files that are merged have one. */
+const char *setup_offered_path(struct setup *s, const char *dir, const char *name);
 /* Whether the last run has offered FILE with the same content. */
 bool setup_was_offered(struct setup *s, const struct setup_folder *f, const struct setup_file *file);
 /* The configuration that PATH would have with the content TEXT. It lives in the arena. That of a login process lacks

@@ -167,7 +167,6 @@ void role_facts_json(struct role *r, struct buffer *to)
 	json_key_bool(to, "has_command_accounts", login_door_has_command_accounts(r->config, r->users));
 	json_key_bool(to, "knows_second_passwords", true);
 	json_key_bool(to, "has_restrict_backends", config_switch(r->config, "restrict_backends"));
-	json_key_bool(to, "knows_site_settings", true);
 	json_key_bool(to, "knows_site_domain", true);
 	if (roster_is_joining(r->roster))
 		json_key_bool(to, "joining", true);

@@ -1,6 +1,6 @@
 """The recipes in docs/*.md work on the site that `roost setup --domain` installs.
 
-The paragraph before a block of configuration keys must name the files that get the block, such as `frontend.conf` or `backend-*.conf`.
+The paragraph before a block of configuration keys must link to settings.md, or name the files that get the block, such as `frontend.conf`.
 """
 import collections
 import contextlib
@@ -26,6 +26,7 @@ USED_BY = dict(re.findall(r'\{ "([\w-]+)",\s+"([MBFT ]+)"', config_table()))
 ROLE_LETTERS = {"mupdate": "M", "backend": "B", "frontend": "F", "login": "F", "admin": "T"}
 SETTING = re.compile(r"^([\w-]+): (?:.*\\\n)*.*\n", re.M)
 FILE_NAME = re.compile(r"`(?:/etc/roost/)?([\w*-]+\.conf)`")
+SETTINGS = "the site's settings"
 ACCOUNTS = ["admin", "site_commands", "proxy", "frontend", "backenda", "sieve_relay", "mta"]
 USER_PASSWORD, NEW_PASSWORD = "ten-green-bottles", "a-new-privileged-password"
 
@@ -43,7 +44,8 @@ def configuration_blocks(page):
         settings = {setting[1]: setting[0] for setting in SETTING.finditer(body)}
         if not body.startswith("$ ") and any(map(used_by, settings)):
             introduction = text[:match.start()].rstrip().rpartition("\n\n")[2]
-            yield Block(f"docs/{page}:{line_of(text, match.start())}", introduction, FILE_NAME.findall(introduction), settings)
+            yield Block(f"docs/{page}:{line_of(text, match.start())}", introduction,
+                        [SETTINGS] if "](settings.md" in introduction else FILE_NAME.findall(introduction), settings)
 
 
 BLOCKS = {page.name: blocks for page in sorted(pathlib.Path(TOP, "docs").glob("*.md")) if (blocks := list(configuration_blocks(page.name)))}
@@ -85,14 +87,18 @@ def test_a_new_site_accepts_the_blocks(tmp_path, page):
     """A block can replace the keys of the page's earlier blocks. It can repeat one of setup's keys only if the page says "Setup writes"."""
     host = new_site(tmp_path, "--writers", "1")
     if page == "sites.md":  # it begins by adding members
-        edit(host.etc / "backend-backenda1.conf", "sync_peers:", f"sync_peers: backenda3=127.0.0.1:{free_port()}")
+        edit(host.folder / "backend-backenda1.conf", "sync_peers:", f"sync_peers: backenda3=127.0.0.1:{free_port()}")
+        host.install("--replace")
     original = {path: set(SETTING.findall(path.read_text())) for path in host.etc.glob("*.conf")}
-    for block, following in zip(BLOCKS[page], [*BLOCKS[page][1:], None]):
+    for block in BLOCKS[page]:
         print(block.place)
         text = with_local_paths(host, "".join(block.settings.values()))
         if block.files == ["storage.conf"]:
             (tmp_path / "storage.conf").write_text(text)
             run_setup(tmp_path, "--backups", tmp_path / "storage.conf")
+            host.install()
+        elif block.files == [SETTINGS]:
+            roost("config", "set", "--dir", tmp_path, "--files-only", "--no-copy", "--file", "-", input=text)
             host.install()
         else:
             roles = {ROLE_LETTERS[re.match("[a-z]+", name)[0]] for name in block.files}
@@ -105,8 +111,7 @@ def test_a_new_site_accepts_the_blocks(tmp_path, page):
                     add_settings(path, text, block.settings)
                 else:
                     add_settings(path, text, block.settings.keys() - original[path])
-        if following is None or "login.conf" not in following.files:  # a recipe is incomplete without its secret
-            host.roost("config", "check")
+        host.roost("config", "check")
 
 
 def test_the_files_for_a_cyrus_cluster_are_accepted(tmp_path):

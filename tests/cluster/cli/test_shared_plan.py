@@ -57,9 +57,11 @@ def boot(machine):
 
 
 def give_key(machine, host):
-    """The machine then finds itself in the plan."""
+    """The machine then finds itself in the plan, and has applied the present settings."""
     key = (machine.etc / f"setup/private/{host}.key").read_bytes()
     (machine.etc / ".setup/key.pem").write_bytes(hashlib.sha256(key).digest())
+    settings = hashlib.sha256((machine.setup / "private/settings.conf").read_bytes()).hexdigest()[:20]
+    (machine.etc / ".setup/settings").write_text(f"private/files/{settings}")
 
 
 @contextlib.contextmanager
@@ -255,21 +257,41 @@ def test_only_one_host_is_in_maintenance(site):
         assert f"{SECOND} is in maintenance" in site.second.roost("host", *words, status=1)
 
 
+def report(site, index, **more):
+    """As a host does that has applied the plan."""
+    plan = revision(site.first.setup)
+    host = plan["summary"]["hosts"][index]
+    site.registry.put(f"host/{host['id']}", {"key": host["key"], "fetched": plan["serial"], "serial": 10 ** 6, **more})
+
+
 def test_settings_reach_the_other_host_and_wait_for_its_upgrade(site):
-    first, second = (machine.etc / "setup/private/settings.conf" for machine in (site.first, site.second))
-    first.unlink()  # as on a site of 0.5.0
+    def knows(*keys):
+        digests = " ".join(hashlib.sha256(key.encode()).hexdigest()[:6] for key in ("defaultacl", "domain_admins_keep_names", *keys))
+        return {"known_keys": digests, "known_keys_at": revision(site.first.setup)["serial"]}
+
+    for record, cause in (({}, "would ignore the settings"), (knows(), "does not know quotawarn"), (knows("quotawarn") | {"known_keys_at": 0}, "would ignore")):
+        report(site, 1, **record)
+        error = site.first.roost("config", "set", "quotawarn", "70", status=1).stderr
+        assert f"{SECOND} runs an earlier release" in error and cause in error
+        assert "quotawarn" not in site.first.roost("config", "show")
+    report(site, 1, **knows("quotawarn"))
+    site.first.roost("config", "set", "quotawarn", "70")
+    boot(site.second)
+    assert re.search(r"quotawarn +70 +site", site.second.roost("config", "show"))
+    assert not (site.second.setup / "private/settings.previous").exists(), "no later fault undoes it"
+
+
+def test_a_change_that_another_host_cannot_apply_is_undone(site):
+    digests = " ".join(hashlib.sha256(key.encode()).hexdigest()[:6] for key in ("defaultacl", "domain_admins_keep_names", "quotawarn"))
+    report(site, 1, known_keys=digests, known_keys_at=10 ** 5, fetched=10 ** 5, serial=0, error="its disk is full")
+    assert "its disk is full" in site.first.roost("config", "set", "quotawarn", "70", status=1).stderr
+    boot(site.second)
+    assert "quotawarn" not in site.first.roost("config", "show") + site.second.roost("config", "show")
+
+
+def test_a_host_that_lacks_settings_does_not_serve_after_a_boot(site):
+    give_key(site.second, SECOND)
     change(site.first, "one")
-    boot(site.second)
-    first.write_text("defaultacl: none\n")
-    with contextlib.ExitStack() as stack:
-        daemons = {8080: site.m.frontends[0], 8081: site.m.first, 8082: site.m.mupdate}
-        pages = [stack.enter_context(answering(host, body=json.dumps(status(daemon)), port=port))
-                 for host in (FIRST, SECOND) for port, daemon in daemons.items()]
-        pages[-2].body = "{}"
-        assert f"on {SECOND} runs an earlier release" in change(site.first, "two", status=1)
-        boot(site.second)
-        assert not second.exists()
-        pages[-2].body = pages[1].body
-        change(site.first, "two")
-    boot(site.second)
-    assert second.read_text() == "defaultacl: none\n"
+    assert boot(site.second) == []
+    site.first.roost("config", "set", "quotawarn", "70")
+    assert "roost-frontend" in boot(site.second)

@@ -86,7 +86,7 @@ def site(tmp_path):
 def test_added_hosts_get_the_settings(site):
     set_up(site, "--add-host", HOSTS[1], "--add-host", HOSTS[2])
     assert values_of(site, "defaultacl") == on_backends("none", 3)
-    assert values_of(site, "domain_admins_keep_names") == on_backends("yes", 3) | {f"{host}/frontend": "yes" for host in HOSTS}
+    assert values_of(site, "domain_admins_keep_names") == on_backends("yes", 3) | {f"{host}/{name}": "yes" for host in HOSTS for name in ("frontend", "admin")}
 
 
 def test_an_older_site_gets_settings_only_from_its_operator(site):
@@ -100,7 +100,7 @@ def test_an_older_site_gets_settings_only_from_its_operator(site):
 
 
 @pytest.mark.parametrize("line, cause", [("domain_admins_keep_names: perhaps", "domain_admins_keep_names"), ("defaultacls: none", "defaultacl"),
-                                         ("maxmessagesize: 1M", "is not among the site's settings"), ("partition-x: /x", "is not among the site's settings"),
+                                         ("member: x", "cannot be a setting"), ("[hosts a.test]", "is not [site]"),
                                          ("defaultacl: anyone", "wants pairs")])
 def test_a_mistake_in_the_settings_changes_no_file(site, line, cause):
     before = {file: file.read_bytes() for file in site.glob("hosts/*/*.conf")}

@@ -8,7 +8,6 @@
 #include "file.h"
 #include "site_files.h"
 #include "site_hosts.h"
-#include "site_merge.h"
 #include "words.h"
 
 #define MAX_EDITS 200 /* of one host */
@@ -111,7 +110,7 @@ static void compare_daemon_file(struct edit_collection *c, const char *dir)
 {
 	struct setup *s = c->setup;
 	const char *path = arena_printf(&s->arena, "%s/%s", dir, c->place.name);
-	const char *offered_path = arena_printf(&s->arena, "%s/.setup/%s" SITE_PREVIOUS_ENDING, dir, c->place.name);
+	const char *offered_path = setup_offered_path(s, dir, c->place.name);
 	const struct config *own, *offered;
 	struct bytes own_text, offered_text;
 

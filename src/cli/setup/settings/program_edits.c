@@ -7,7 +7,6 @@
 #include "local_edits.h"
 #include "postfix_defaults.h"
 #include "site_files.h"
-#include "site_merge.h"
 #include "site_programs.h"
 
 #define ROUNDCUBE_DEBIANS "/var/lib/ucf/cache/:etc:roundcube:config.inc.php"
@@ -135,7 +134,7 @@ static void collect_rspamd_files(struct edit_collection *c)
 static bool collect_webmail_options(struct edit_collection *c, const char *own)
 {
 	struct setup *s = c->setup;
-	const char *offered = INSTALLED_DIR "/.setup/" ROUNDCUBE_TEMPLATE SITE_PREVIOUS_ENDING, *printed;
+	const char *offered = setup_offered_path(s, INSTALLED_DIR, ROUNDCUBE_TEMPLATE), *printed;
 
 	if (!setup_exists(offered) || !setup_exists(ROUNDCUBE_DEBIANS))
 		return false;

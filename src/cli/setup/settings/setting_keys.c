@@ -240,8 +240,8 @@ bool setting_check(struct setup *s, struct site_setting *x, const char **warning
 
 bool setting_adds_words(const char *key)
 {
-	return setting_key_matches("admins admin_networks lmtp_admins privileged_accounts proxyservers trusted_proxies",
-	                           key);
+	return setting_key_matches(
+		"admins admin_networks lmtp_admins privileged_accounts proxyservers public_ports trusted_proxies", key);
 }
 
 /* Other programs' settings have no table, so their names and values decide. */

@@ -221,7 +221,7 @@ static bool has_site_edits(const struct setup *options)
 	bool has_edits = false;
 
 	if (setup_lock_site(&s, s.wait_s, &(struct fault){ 0 }) && plan_revision_read(&s, NULL)) {
-		if (s.revision != NULL)
+		if (plan_own_host(&s) != NULL)
 			(void)plan_pull(&s, &(struct fault){ 0 });
 		if (setup_plan_read(&s, NULL) && site_settings_read(&s, NULL))
 			has_edits = local_edits_of_site(&s, true)->first != NULL;

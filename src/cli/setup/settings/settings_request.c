@@ -353,7 +353,6 @@ bool settings_request_check_edits(struct setup *s, const struct settings_request
 
 void settings_request_print(struct setup *s, const struct settings_request *r)
 {
-	(void)putchar('\n');
 	for (const struct site_setting *change = r->changes; change != NULL; change = change->next) {
 		bool is_set = false;
 

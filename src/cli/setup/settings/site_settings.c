@@ -131,6 +131,20 @@ static bool parse_setting_line(struct setup *s, struct bytes line, bool checks, 
 	return true;
 }
 
+/* A password may end in a backslash, so only an indented line continues LINE. */
+static struct bytes with_continued_lines(struct setup *s, struct typed_text *text, struct bytes line)
+{
+	while (bytes_ends(line, BYTES_LIT("\\")) && line.n <= MAX_SETTING_BYTES && typed_blank(text->rest) > 0) {
+		struct bytes next;
+
+		if (text->rest.p[0] == '\n' || text->rest.p[0] == '\r' || !typed_text_line(text, &next))
+			break;
+		line = bytes_of(arena_printf(&s->arena, "%.*s%.*s", BYTES_FMT(bytes_sub(line, 0, line.n - 1)),
+		                             BYTES_FMT(typed_trim(next))));
+	}
+	return bytes_trim(line);
+}
+
 static struct site_settings *parse_settings(struct setup *s, struct bytes content, const char *path, bool checks,
                                             struct fault *why)
 {
@@ -147,7 +161,7 @@ static struct site_settings *parse_settings(struct setup *s, struct bytes conten
 		if (++count > MAX_SETTINGS)
 			ok = fault_set(why, FAULT_LIMIT, "a site has at most %d settings", MAX_SETTINGS);
 		else
-			ok = parse_setting_line(s, bytes_trim(line), checks, &x, all, why);
+			ok = parse_setting_line(s, with_continued_lines(s, &text, line), checks, &x, all, why);
 	}
 	if (ok)
 		return all;

@@ -6,12 +6,14 @@
 
 #include "clock.h"
 #include "config_keys.h"
+#include "config_lines.h"
 #include "copy_watch.h"
 #include "file.h"
 #include "json_get.h"
 #include "keyring.h"
 #include "public_seal.h"
 #include "rotation.h"
+#include "site_settings.h"
 #include "site_setup.h"
 #include "thread.h"
 
@@ -62,6 +64,16 @@ static bool check_storage(const struct config *c, const char *path, struct fault
 	return config_is_set(c, "backup_url") || fault_set(why, FAULT_CLIENT, "%s does not set backup_url", path);
 }
 
+/* An earlier `roost config set` of the same key would win. */
+static bool unset_overriding_settings(struct setup *s, const struct config *storage, struct fault *why)
+{
+	for (const struct config_line *line = config_first_line(storage); line != NULL; line = line->next) {
+		if (line->verdict == CONFIG_TAKEN && !site_settings_set(s, setting_usual_key(s, line->name), NULL, why))
+			return false;
+	}
+	return true;
+}
+
 bool site_backups_choose(struct setup *s, const char *value, struct fault *why)
 {
 	struct config *c;
@@ -74,7 +86,7 @@ bool site_backups_choose(struct setup *s, const char *value, struct fault *why)
 		return true;
 	if (!setup_read(s, value, &text, why) || (c = config_parse(text, value, why)) == NULL)
 		return false;
-	ok = check_storage(c, value, why);
+	ok = check_storage(c, value, why) && unset_overriding_settings(s, c, why);
 	config_free(&c);
 	if (bytes_starts(text, BYTES_LIT("\xef\xbb\xbf")))
 		text = bytes_from(text, strlen("\xef\xbb\xbf"));

@@ -118,7 +118,7 @@ def site_parts():
         package_upgrade=site_files("package_upgrade"),
         upgrade=site_files("*upgrade*"),
         install=site_files("install quickstart"),
-        recipes=site_files("acme behind_proxy message_size"),
+        recipes=site_files("acme behind_proxy message_size restored_site"),
         hosts=site_files("hosts"),
         growth=site_files("growth lost_queue"),
         domain_move=site_files("domain_move"),

@@ -13,8 +13,9 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from certificates import PublicCa
 from roost import ROOT
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0 or subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode != 0,
-                                reason="the scripts need root, and a mount namespace")
+HAS_NAMESPACES = os.geteuid() == 0 and subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode == 0
+# The scheduler has no timer for flock.
+pytestmark = [pytest.mark.real_time, pytest.mark.skipif(not HAS_NAMESPACES, reason="the scripts need root, and a mount namespace")]
 NAME = "mail.example.org"
 FRONTEND = f"tls_public_dir: /etc/roost/public\npublic_name: {NAME}\nadvertised_host: one.example.org\nacme_challenge_dir: /var/lib/roost-acme\n"
 STAND_INS = {
@@ -83,6 +84,7 @@ def host(tmp_path):
     return Host(tmp_path)
 
 
+@pytest.mark.smoke("this")
 @pytest.mark.parametrize("release", ["this", "0.5.0"])
 def test_a_restored_certificate_returns_to_postfix_and_certbot(host, release):
     host.run_certbot(choices="preferred_chain = Root X1\n")
@@ -130,6 +132,7 @@ def test_a_renewal_does_not_undo_the_choices_of_another_host(host):
     assert recipe.read_text() == changed and not (host.etc / "certbot.log").exists()
 
 
+@pytest.mark.smoke
 def test_a_failed_renewal_counts_until_the_next_certificate(host):
     def log(arguments):
         host.write({"log/letsencrypt/letsencrypt.log": FAILED_RUN.format(time.strftime("%F %T", time.gmtime(time.time() - 10)), arguments, "x" * 900)})
@@ -145,6 +148,7 @@ def test_a_failed_renewal_counts_until_the_next_certificate(host):
     assert host.failure() is None and log("'-q'") is None
 
 
+@pytest.mark.smoke
 def test_webmail_follows_php(host):
     old, new = (host.etc / f"php/{version}/fpm/pool.d/roost-webmail.conf" for version in ("8.2", "8.10"))
     host.write({"etc/roost/postfix.settings": "", "etc/roost/mail-programs": "php 127.0.0.1:2581/ping php8.2-fpm\n", "etc/roost/.setup/restart-php8.2-fpm": "",

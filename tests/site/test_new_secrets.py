@@ -282,6 +282,12 @@ def test_the_manual_replaces_the_public_key_and_the_acme_account(site):
 def test_a_queue_copy_from_before_is_taken_over(site):
     site.sh(f"roost backup --confirm-key {SETUP}/private/archive.key; roost backup --confirm-key {SETUP}/private/recovery.key")
     site.host.until("roost status --check", 120)
-    site.hosts["third"].erase()
+    site.hosts["third"].cut_power()
     site.slow.server.set_down(False)
     wait_for(lambda: site.slow.mails(site.deferred), "the lost host's mail is sent", 180, pause=2)
+
+
+def test_a_machine_with_new_keys_still_learns_that_it_was_replaced(site):
+    site.sh("roost host replace third.example.org")
+    site.hosts["third"].boot()
+    site.hosts["third"].until("! systemctl is-enabled roost-frontend && ! systemctl is-active postfix", 120)

@@ -16,7 +16,7 @@
 #define REPETITION_S (7 * 86400) /* for so long, a repeated command belongs to the same rotation */
 #define RENEWALS_IN_A_LIFETIME 3 /* as in ticket_store.c */
 #define RENEWAL_MARGIN_S 5
-#define MAX_WAITS 12
+#define MAX_WAITS 32
 
 /* What this run of the command has done. A repeated one only waits again. */
 struct rotation_run {

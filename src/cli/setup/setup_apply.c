@@ -49,7 +49,7 @@ const char *setup_choose_dir(struct setup *s, const struct args *a, bool starts_
 bool setup_lock_site(struct setup *s, uint64_t wait_s, struct fault *why)
 {
 	const bool is_shared = setup_exists(arena_printf(&s->arena, "%s/" PLAN_REVISION_FILE, s->dir));
-	const uint64_t end = clock_mono_ms() + (is_shared ? wait_s * 1000 : 0);
+	const uint64_t end = clock_mono_ms() + (is_shared || s->starts_hosts ? wait_s * 1000 : 0);
 	int fd = -1;
 
 	while (!setup_lock_dir(s->dir, &fd, why)) {

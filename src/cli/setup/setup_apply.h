@@ -31,7 +31,7 @@ enum setup_conflict setup_chosen_conflict(const struct args *a);
 const char *setup_choose_dir(struct setup *s, const struct args *a, bool starts_site);
 /* Whether DIR is a directory, and no link, that only the caller can change. */
 bool setup_is_private_dir(const char *dir);
-/* Keep other runs out of the directory. One with a shared plan is often locked briefly, so it gets WAIT_S. */
+/* Keep other runs out of the directory. Services often lock that of a running site, so it gets WAIT_S. */
 bool setup_lock_site(struct setup *s, uint64_t wait_s, struct fault *why);
 /* Lock the directory. If it is that of the site on this host, also wait for the turn, and take the latest plan. */
 bool setup_open(struct setup *s, struct fault *why);

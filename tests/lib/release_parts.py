@@ -122,6 +122,7 @@ def site_parts():
         hosts=site_files("hosts"),
         growth=site_files("growth lost_queue"),
         domain_move=site_files("domain_move"),
+        settings=site_files("site_settings"),
         drill=site_files("drill"),
         service_address=site_files("service_address"),
         webmail=site_files("webmail_*"),

@@ -66,8 +66,11 @@ def test_setup_adopts_what_the_hosts_agree_on_and_names_the_rest(site):
 
 
 def test_an_added_host_gets_the_adopted_edits(site):
-    third = site.add_host("third", "192.0.2.3")
+    third = site.add_host("third", "192.0.2.3", Path(released.executable(released.LAST)))
     assert "backend-backenda1.conf: user_forwarding: no" in site.sh("roost host add third.example.org")
+    invitation = "roost setup invite third.example.org | ssh root@third.example.org roost setup join"
+    assert "with Roost 0.6.0 or later" in site.host.fails(invitation), "the earlier release would serve without the settings"
+    site.install(third)
     join(site, third)
     site.host.until("test -e /etc/roost/setup/private/converted && roost wait in-sync 1 -C /etc/roost/backend-backenda1.conf", 240)
     assert_decided(site, third)

@@ -5,6 +5,7 @@
 
 #include "command.h"
 #include "installed.h"
+#include "local_edits.h"
 #include "settings_change.h"
 #include "setup_apply.h"
 #include "setup_backends.h"
@@ -116,6 +117,8 @@ static bool write_setup(struct setup *s, bool is_files_only, struct fault *why)
 	setup_print_install_steps(s, folders);
 	if (s->old_hosts == 0)
 		setup_privileged_print(s);
+	else if (s->hosts.count > s->old_hosts)
+		edits_print_remaining(s, stdout);
 	return true;
 }
 

@@ -9,6 +9,7 @@
 
 #include "base64.h"
 #include "file.h"
+#include "local_edits.h"
 #include "partition_files.h"
 #include "setup_apply.h"
 #include "site_hosts.h"
@@ -16,6 +17,9 @@
 #include "site_programs.h"
 
 #define INVITATION_START "roost-invitation 1 "
+/* An earlier release would serve without the site's settings. It takes this for a part of the host's name, and refuses.
+ */
+#define INVITATION_WITH_SETTINGS " with Roost 0.6.0 or later"
 #define INVITATION_END "\nend\n"
 #define INVITATION_MAX (64u << 20)
 #define INVITATION_DIR INSTALLED_DIR "/.setup/invitation"
@@ -26,6 +30,15 @@ static bool add_setup_copy(struct setup *s, struct setup_folder *f, struct fault
 
 	return s->domain == NULL || !s->starts_hosts ||
 	       (site_copy_pack(s, &copy, why) && setup_folder_add(f, SITE_COPY_FILE, copy, why));
+}
+
+static bool has_shared_settings(const struct setup *s)
+{
+	for (const struct site_setting *x = s->settings->first; x != NULL; x = x->next) {
+		if (!x->is_storage)
+			return true;
+	}
+	return false;
 }
 
 bool setup_invite(struct setup *s, const char *host, struct fault *why)
@@ -44,7 +57,10 @@ bool setup_invite(struct setup *s, const char *host, struct fault *why)
 	if (!setup_folder_load(s, arena_printf(&s->arena, "%s/hosts/%s", s->dir, host), &f, &confs, why) ||
 	    !add_setup_copy(s, &f, why))
 		return false;
-	buffer_addf(&text, INVITATION_START "%s", host);
+	if (!site_settings_read(s, why))
+		return false;
+	edits_print_remaining(s, stderr);
+	buffer_addf(&text, INVITATION_START "%s%s", host, has_shared_settings(s) ? INVITATION_WITH_SETTINGS : "");
 	for (size_t i = 0; i < f.count; i++) {
 		buffer_addf(&text, "\n%s ", f.files[i].name);
 		base64_encode(&text, f.files[i].content);
@@ -131,7 +147,8 @@ static bool unpack_and_start(struct setup *s, char *lines, struct fault *why)
 bool setup_join(struct setup *s, struct fault *why)
 {
 	char *lines = read_invitation(s, why);
-	const char *host = strsep(&lines, "\n");
+	char *heading = strsep(&lines, "\n");
+	const char *host = strsep(&heading, " ");
 	int lock;
 	bool ok;
 

@@ -1,4 +1,4 @@
-"""`roost config set`, `unset` and `show` in the folders of a site of three hosts. tests/site/test_settings.py has real hosts."""
+"""`roost config set`, `unset` and `show` in the folders of a site of three hosts. tests/site/test_site_settings.py has real hosts."""
 import json
 import re
 
@@ -143,6 +143,15 @@ def test_an_edit_of_the_same_key_wins_and_is_named(site):
     assert values(site, "quotawarn")["a/backend"] == "70"
     config(site, "set", "quotawarn", "80", "--keep")
     assert [row[1:3] for row in shown(site, "quotawarn")] == [("80", "site"), ("60", "edit")]
+
+
+def test_an_added_host_is_told_which_edits_it_lacks(site):
+    with (site / "hosts/a.test/frontend.conf").open("a") as file:
+        file.write("timeout: 45m\n")
+    assert "a.test, frontend.conf: timeout: 45m" in set_up(site, "--add-host", HOSTS[2], "--keep")
+    invitation = roost("setup", "invite", "--dir", site, HOSTS[2])
+    assert "a.test, frontend.conf: timeout: 45m" in invitation.stderr
+    assert invitation.stdout.startswith("roost-invitation 1 c.test with Roost 0.6.0 or later\n")
 
 
 def test_show_names_each_origin(site):

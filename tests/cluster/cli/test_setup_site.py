@@ -251,7 +251,7 @@ def test_a_cluster_without_a_domain_gets_no_new_port(tmp_path):
 
 def test_an_invitation_has_one_hosts_files_and_is_never_shown(site):
     first, *files, last = roost("setup", "invite", "b.test", "--dir", site).splitlines()
-    assert (first, last) == ("roost-invitation 1 b.test", "end")
+    assert (first, last) == ("roost-invitation 1 b.test with Roost 0.6.0 or later", "end")
     assert {name: base64.b64decode(text) for name, text in map(str.split, files)} == {f.name: f.read_bytes() for f in site.glob("hosts/b.test/[a-z]*")}
     assert "is not in" in roost("setup", "invite", "../private", "--dir", site, status=1)
     ends = pty.openpty()

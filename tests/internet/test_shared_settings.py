@@ -1,4 +1,4 @@
-"""`roost config` with the real programs of one host. tests/site/test_settings.py has several hosts."""
+"""`roost config` with the real programs of one host. tests/site/test_site_settings.py has several hosts."""
 import json
 
 

@@ -148,9 +148,9 @@ def test_an_edit_of_the_same_key_wins_and_is_named(site):
 def test_an_added_host_is_told_which_edits_it_lacks(site):
     with (site / "hosts/a.test/frontend.conf").open("a") as file:
         file.write("timeout: 45m\n")
-    assert "a.test, frontend.conf: timeout: 45m" in set_up(site, "--add-host", HOSTS[2], "--keep")
+    assert "a.test, frontend.conf: imap_idle_timeout_s: 2700" in set_up(site, "--add-host", HOSTS[2], "--keep")
     invitation = roost("setup", "invite", "--dir", site, HOSTS[2])
-    assert "a.test, frontend.conf: timeout: 45m" in invitation.stderr
+    assert "a.test, frontend.conf: imap_idle_timeout_s: 2700" in invitation.stderr
     assert invitation.stdout.startswith("roost-invitation 1 c.test with Roost 0.6.0 or later\n")
 
 

@@ -9,9 +9,10 @@ import dns.zonefile
 import pytest
 from cryptography import x509
 
+import released
 from certificates import PublicCa
 from hosts import Host, edit, own_network, roost
-from roost import wait_for
+from roost import ROOST, wait_for
 from signed_dns import SignedDns, quoted
 
 HOSTS = "a.example.org", "b.example.org", "c.example.net"
@@ -90,10 +91,12 @@ def install(host):
 
 
 @pytest.fixture
-def host(tmp_path):
-    """A running site, with DNS at HOST.zone."""
-    roost("setup", "--dir", tmp_path / "site", "--files-only", "--domain", "example.org", "--host", "127.0.0.1")
+def host(tmp_path, request):
+    """A running site, with DNS at HOST.zone. A parameter is the release of its daemons."""
+    program = released.executable(request.param) if hasattr(request, "param") else ROOST
+    roost("setup", "--dir", tmp_path / "site", "--files-only", "--domain", "example.org", "--host", "127.0.0.1", program=[program])
     host = Host(tmp_path / "site", "127.0.0.1")
+    host.program = program
     with own_network(), contextlib.closing(SignedDns("127.0.0.1", port=5353)) as host.zone:
         install(host)
         try:
@@ -147,3 +150,11 @@ def test_nothing_moves_until_the_domain_can_sign_and_receive(host, tmp_path):
     publish(host)
     host.roost(*command, "--drop", "example.org")
     assert setting(site, "former_mx_hosts", host.name) is None
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("host", [released.LAST], indirect=True)
+def test_a_daemon_of_an_earlier_release_prevents_the_move(host, tmp_path):
+    before = files_of(tmp_path / "site")
+    assert "runs an earlier release; upgrade all hosts first" in host.roost("setup", "move", "example.com", "--dir", tmp_path / "site", "--files-only", status=1)
+    assert files_of(tmp_path / "site") == before

@@ -2,9 +2,11 @@
 import imaplib
 import smtplib
 
-from certificates import PublicCa
-from internet import OUTSIDE, message, new_subject
+from certificates import PublicCa, presented
+from front_door import own_certificate
+from internet import OUTSIDE, PUBLIC_NAME, message, new_subject
 from packaged import PASSWORD
+from roost import wait_for
 from slapd import Slapd
 
 SIZE = 100_000_000
@@ -64,6 +66,31 @@ def assert_decided(site, *hosts):
     running = hosts or [host for host in site.hosts if host.init]
     observed = {host.name: observe(site, host) for host in running}
     assert observed == {host.name: DECIDED for host in running}, observed
+
+
+def presented_after_starttls(site, host, port):
+    with site.smtp(host.address, port, source=OUTSIDE, helo="mx.example.net") as smtp:
+        smtp._host = PUBLIC_NAME
+        smtp.starttls(context=site.tls())
+        return smtp.sock.getpeercert(True)
+
+
+def await_public_certificate(site, host):
+    """Waits until all ports present the one from the host's certbot, and returns it."""
+    certificate = own_certificate(site, host)
+
+    def at_other_ports():
+        with site.network():
+            web = presented(443, PUBLIC_NAME, host.address)
+        return {web, presented_after_starttls(site, host, 25), presented_after_starttls(site, host, 587)}
+    wait_for(lambda: at_other_ports() == {certificate}, f"the certificate at all ports of {host.name}")
+    return certificate
+
+
+def assert_renews(site, host):
+    before = await_public_certificate(site, host)
+    host.sh("certbot renew -q --force-renewal --no-random-sleep-on-renew")
+    assert await_public_certificate(site, host) != before
 
 
 def join(site, host):

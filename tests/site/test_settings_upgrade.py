@@ -82,6 +82,6 @@ def test_the_adopted_size_can_be_changed_in_all_programs(site):
     site.sh("roost config set maxmessagesize 30000000")
     for host in site.hosts:
         assert host.sh("postconf -h message_size_limit") == "30000000"
-        assert host.sh("rspamadm configdump options | grep max_message") == "max_message = 31048576;"
+        assert host.sh("rspamadm configdump options 2>/dev/null | grep max_message") == "max_message = 31048576;"
         assert host.sh("grep -h 'client_max_body_size [1-9]' /etc/nginx/snippets/roost-* | tr -d ' ' | sort -u") == "client_max_body_size30000000;"
         assert "post_max_size] = 30000000" in host.sh("cat /etc/php/*/fpm/pool.d/roost-webmail.conf")

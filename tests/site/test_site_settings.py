@@ -9,9 +9,10 @@ import shlex
 import pytest
 
 import internet
+from front_door import CERTBOT, start_ca
 from packaged import blocks
 from roost import wait_for
-from site_settings import BANNER, LDAP_PASSWORD, SCORES, SIZE, assert_decided, join, reinstall, start_ldap
+from site_settings import BANNER, LDAP_PASSWORD, SCORES, SIZE, assert_decided, assert_renews, join, reinstall, start_ldap
 from slapd import HAS_SLAPD
 
 pytestmark = pytest.mark.skipif(bool(internet.obstacle()) or not HAS_SLAPD, reason=str(internet.obstacle() or "needs slapd"))
@@ -21,7 +22,10 @@ FILES = "cat /etc/roost/*.conf /etc/rspamd/override.d/*.conf; postconf -n; postc
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
     with contextlib.closing(internet.Site(tmp_path_factory.mktemp("settings"))) as site:
+        start_ca(site)
         site.set_up("--webmail")
+        site.publish_host("first.example.org", site.host.address)
+        site.sh(CERTBOT)
         yield site
 
 
@@ -133,6 +137,7 @@ def test_a_replaced_host_has_the_settings(site, name):
     reinstall(site, lost)
     join(site, lost)
     assert_decided(site, lost)
+    assert_renews(site, lost)
     await_health(site)
 
 
@@ -150,4 +155,6 @@ def test_a_restored_site_has_the_settings(site):
     printed = site.sh("rm -f .ssh/known_hosts\n" + "\n".join(restore))
     site.sh("\n".join([line for line in printed.splitlines() if "roost setup invite" in line] + ["roost setup", confirm, adopt]))
     assert_decided(site)
+    for host in site.hosts:
+        assert_renews(site, host)
     assert all("user_forwarding: no" in host.sh("cat /etc/roost/backend-*.conf") for host in site.hosts)

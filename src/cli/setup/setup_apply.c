@@ -10,6 +10,7 @@
 #include "clock.h"
 #include "file.h"
 #include "rotation.h"
+#include "settings_change.h"
 #include "settings_trial.h"
 #include "settings_view.h"
 #include "setup_backends.h"
@@ -120,7 +121,8 @@ static bool write_secrets(struct setup *s, struct fault *why)
 struct setup_folder *setup_write_folders(struct setup *s, struct fault *why)
 {
 	struct setup_folder *folders = arena_array(&s->arena, s->hosts.count, sizeof(*folders));
-	bool ok = write_secrets(s, why) && site_settings_provide(s, why) && settings_check_changed(s, why) &&
+	bool ok = write_secrets(s, why) && site_settings_provide(s, why) &&
+	          (s->follows || settings_copy_storage_files(s, why)) && settings_check_changed(s, why) &&
 	          site_backups_write(s, why) && (s->follows || site_smarthost_write(s, s->smarthost_login, why));
 
 	for (size_t i = 0; ok && i < s->hosts.count; i++)

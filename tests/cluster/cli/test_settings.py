@@ -171,6 +171,14 @@ def test_the_storage_of_backups_is_among_the_settings(site):
     assert "roost setup --backups" in config(site, "unset", "s3_access_key", status=1).stderr
 
 
+@pytest.mark.parametrize("path, is_copied", [("/etc/os-release", True), ("/etc/missing-ca.pem", False)])
+def test_the_ca_of_the_backups_travels_if_it_exists(site, path, is_copied):
+    (site.parent / "storage").write_text(f"backup_url: s3://b/p\ns3_access_key: A\ns3_secret_key: B\ns3_ca_file: {path}\n")
+    assert ("each host needs its own file" in set_up(site, "--backups", site.parent / "storage")) != is_copied
+    set_up(site, "--add-host", HOSTS[2])
+    assert list(copied(site, HOSTS[2])) == [path] * is_copied
+
+
 def test_a_cluster_without_a_domain_has_settings(tmp_path):
     roost("setup", "--dir", tmp_path, "--mupdate", "a.test", "--server", "backenda=a.test,b.test", "--frontend", "a.test")
     assert "roost setup install" in roost("config", "set", "--dir", tmp_path, "--file", "-", input=LDAP)

@@ -24,6 +24,9 @@ bool settings_request_meets_edits(struct setup *s, const struct settings_request
 /* Print where the keys of R are now set. */
 void settings_request_print(struct setup *s, const struct settings_request *r);
 
+/* Store the files that the keys of `roost setup --backups` name, and write the settings. */
+bool settings_copy_storage_files(struct setup *s, struct fault *why);
+
 /* settings_change.c */
 
 bool settings_change(const struct setup *options, const struct settings_request *r, struct fault *why);

@@ -8,6 +8,7 @@
 #include "local_edits.h"
 #include "program_settings.h"
 #include "settings_change.h"
+#include "settings_trial.h"
 #include "settings_view.h"
 #include "site_files.h"
 
@@ -88,6 +89,33 @@ static bool copy_named_files(struct setup *s, struct site_setting *x, struct fau
 			return false;
 	}
 	return true;
+}
+
+/* The storage has always worked with a file on each host, so one that cannot be copied is no error. */
+static bool copy_storage_file(struct setup *s, const struct site_setting *x)
+{
+	const char *path = site_files_named_by(s, x->key, x->value)[0];
+
+	if (path == NULL || settings_find(s->settings, &x->scope, path) != NULL)
+		return false;
+	/* A host of an earlier release would make the run fail. A later run copies the file. */
+	if (s->revision != NULL && !settings_check_hosts(s, &(struct fault){ 0 }))
+		return false;
+	if (put_copy(s, x, path, path, &(struct fault){ 0 }))
+		return true;
+	(void)printf("warning: %s cannot be copied, so each host needs its own file for %s\n", path, x->key);
+	return false;
+}
+
+bool settings_copy_storage_files(struct setup *s, struct fault *why)
+{
+	bool has_copied = false;
+
+	for (const struct site_setting *x = s->settings->first; x != NULL; x = x->next) {
+		if (x->is_storage && copy_storage_file(s, x))
+			has_copied = true;
+	}
+	return !has_copied || site_settings_write(s, why);
 }
 
 static bool is_named_or_rspamds(struct setup *s, const char *path)

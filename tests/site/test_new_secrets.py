@@ -280,7 +280,7 @@ def test_the_manual_replaces_the_public_key_and_the_acme_account(site):
 
 
 def test_a_queue_copy_from_before_is_taken_over(site):
-    site.sh(f"roost backup --confirm-key {SETUP}/private/archive.key; roost backup --confirm-key {SETUP}/private/recovery.key")
+    site.confirm_key()
     site.host.until("roost status --check", 120)
     site.hosts["third"].cut_power()
     site.slow.server.set_down(False)

@@ -182,10 +182,9 @@ bool setup_folder_compare(struct setup *s, struct setup_folder *f, struct fault 
 	}
 	return names[0] == '\0' || s->conflict != SETUP_REFUSE ||
 	       (s->is_dry_run && strcmp(f->path, INSTALLED_DIR) == 0) ||
-	       fault_set(
-		       why, FAULT_CLIENT,
-		       "%s: your changes would be lost in%s; add --keep (the new version goes to NAME.new) or --replace (yours goes to NAME.old)",
-		       f->path, names);
+	       fault_set(why, FAULT_CLIENT,
+	                 "%s: your changes would be lost in%s; add --keep (the new version goes to NAME.new)%s",
+	                 f->path, names, s->changes_settings ? "" : " or --replace (yours goes to NAME.old)");
 }
 
 struct bytes setup_file_next(const struct setup_file *file)

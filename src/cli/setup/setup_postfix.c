@@ -12,6 +12,7 @@
 #include "postfix_defaults.h"
 #include "postfix_names.h"
 #include "program_settings.h"
+#include "site_settings.h"
 #include "site_setup.h"
 #include "words.h"
 
@@ -61,6 +62,12 @@ static bool add_postfix_setting(struct postfix_plan *p, struct postfix_setting x
 	p->at[i] = x;
 	p->count += i == p->count;
 	return true;
+}
+
+/* What is printed also reaches the journal. */
+static const char *shown_postfix_value(const struct postfix_setting *x, const char *value)
+{
+	return x->is_sites && setting_is_secret_of_program(x->name, value) ? "(secret)" : value;
 }
 
 static void split_postfix_list(struct setup *s, struct postfix_setting *x)
@@ -473,7 +480,8 @@ static bool edit_postfix_file(struct setup *s, const struct postfix_plan *p, enu
 		setting[set++] = arena_printf(&s->arena, "%s=%s", x->name, new_postfix_value(x));
 		report = is_master ? arena_printf(&s->arena, "%s    %s the service %s\n", report,
 		                                  x->present == NULL ? "added" : "replaced", x->name)
-		                   : arena_printf(&s->arena, "%s    %s = %s\n", report, x->name, new_postfix_value(x));
+		                   : arena_printf(&s->arena, "%s    %s = %s\n", report, x->name,
+		                                  shown_postfix_value(x, new_postfix_value(x)));
 	}
 	if (report[0] == '\0')
 		return true;
@@ -496,9 +504,9 @@ void setup_postfix_preview(const struct setup *s, const struct postfix_plan *p)
 		             : new_postfix_value(x) == NULL    ? "removed"
 		                                               : "changed");
 		if (x->action != SETUP_EDITED && x->present != NULL && x->present[0] != '\0')
-			(void)printf("    - %s\n", x->present);
+			(void)printf("    - %s\n", shown_postfix_value(x, x->present));
 		if (x->action != SETUP_EDITED && new_postfix_value(x) != NULL)
-			(void)printf("    + %s\n", new_postfix_value(x));
+			(void)printf("    + %s\n", shown_postfix_value(x, new_postfix_value(x)));
 	}
 }
 
@@ -511,7 +519,8 @@ static bool record_postfix_settings(struct setup *s, const struct postfix_plan *
 			continue;
 		record = arena_printf(&s->arena, "%s%s = %s\n", record, x->name, x->wanted);
 		if (x->action != SETUP_SAME && !postfix_setting_changes(s, x))
-			(void)printf("Postfix: kept your %s, instead of %s\n", x->name, x->wanted);
+			(void)printf("Postfix: kept your %s, instead of %s\n", x->name,
+			             shown_postfix_value(x, x->wanted));
 	}
 	return file_replace(POSTFIX_RECORD, bytes_of(record), 0600, why);
 }

@@ -4,11 +4,13 @@ import re
 
 import pytest
 
+from certificates import certificate
 from hosts import Host, edit
 from roost import roost
 from site_rules import read_keys
 
 HOSTS = "a.test", "b.test", "c.test"
+PUBLIC_FILE = "/etc/os-release"
 LDAP = "account_source: ldap\nldap_base: dc=example\nldap_bind_dn: cn=roost\nldap_password: top # secret\n"
 
 
@@ -146,12 +148,55 @@ def test_an_edit_of_the_same_key_wins_and_is_named(site):
 
 
 def test_an_added_host_is_told_which_edits_it_lacks(site):
-    with (site / "hosts/a.test/frontend.conf").open("a") as file:
-        file.write("timeout: 45m\n")
+    append(site, "a.test/frontend.conf", "timeout: 45m")
     assert "a.test, frontend.conf: imap_idle_timeout_s: 2700" in set_up(site, "--add-host", HOSTS[2], "--keep")
     invitation = roost("setup", "invite", "--dir", site, HOSTS[2])
     assert "a.test, frontend.conf: imap_idle_timeout_s: 2700" in invitation.stderr
     assert invitation.stdout.startswith("roost-invitation 1 c.test with Roost 0.6.0 or later\n")
+
+
+def append(site, name, line):
+    with (site / "hosts" / name).open("a") as file:
+        file.write(f"{line}\n")
+
+
+def test_words_are_added_to_an_edited_list(site):
+    append(site, "a.test/backend-backenda1.conf", "privileged_accounts: foo")
+    config(site, "set", "privileged_accounts", "bar")
+    assert sorted(values(site, "privileged_accounts")["a/backend"].split()) == ["bar", "foo"]
+
+
+def test_a_removed_administrator_stays_an_edit(site):
+    file = site / "hosts/a.test/frontend.conf"
+    file.write_text(file.read_text().replace("admins: admin ", "admins: "))
+    config(site, "set", "admins", "bob")
+    assert "admins: (without admin)" in set_up(site, "--add-host", HOSTS[2], "--keep")
+
+
+def test_an_edited_limit_of_webmail_needs_keep(site):
+    file = site / "hosts/a.test/nginx-php.settings"
+    file.write_text(file.read_text().replace("50000000", "60000000"))
+    assert "add --keep" in config(site, "set", "maxmessagesize", "100M", status=1).stderr
+    config(site, "set", "maxmessagesize", "100M", "--keep")
+    assert "60000000" in file.read_text()
+
+
+def test_roles_have_their_own_copies(site):
+    for role in "frontend", "backend":
+        (folder := site.parent / role).mkdir()
+        config(site, "set", "tls_login_ca_file", certificate(folder)[0], "--role", role)
+    assert len({content for _, content in copied(site, HOSTS[0]).values()}) == 2
+
+
+def test_roost_can_read_a_file_that_postfix_names_too(site):
+    config(site, "set", "postfix.smtp_tls_CAfile", PUBLIC_FILE, "events_ca_file", PUBLIC_FILE)
+    assert copied(site, HOSTS[1])[PUBLIC_FILE][0] == "-"
+
+
+@pytest.mark.parametrize("key, value", [("webmail.redis_hosts", '["localhost:6379:1:hunter2"]'), ("webmail.smtp_pwd", "hunter2"),
+                                        ("webmail.apiKey", "hunter2"), ("postfix.smtp_sasl_password_maps", "static:u:hunter2")])
+def test_secrets_of_other_programs_are_hidden(site, key, value):
+    assert "hunter2" not in config(site, "set", key, value) + config(site, "show")
 
 
 def test_show_names_each_origin(site):
@@ -163,6 +208,7 @@ def test_show_names_each_origin(site):
 
 def test_the_storage_of_backups_is_among_the_settings(site):
     config(site, "set", "s3_secret_key", "first")
+    config(site, "set", "s3_secret_key", "of a role", "--role", "backend")
     (site.parent / "storage").write_text("backup_url: s3://b/p\ns3_access_key: A\ns3_secret_key: second\n")
     set_up(site, "--backups", site.parent / "storage")
     assert values(site, "s3_secret_key") == on("login backend", "second") | on("mupdate", "second", "a")
@@ -171,7 +217,7 @@ def test_the_storage_of_backups_is_among_the_settings(site):
     assert "roost setup --backups" in config(site, "unset", "s3_access_key", status=1).stderr
 
 
-@pytest.mark.parametrize("path, is_copied", [("/etc/os-release", True), ("/etc/missing-ca.pem", False)])
+@pytest.mark.parametrize("path, is_copied", [(PUBLIC_FILE, True), ("/etc/missing-ca.pem", False)])
 def test_the_ca_of_the_backups_travels_if_it_exists(site, path, is_copied):
     (site.parent / "storage").write_text(f"backup_url: s3://b/p\ns3_access_key: A\ns3_secret_key: B\ns3_ca_file: {path}\n")
     assert ("each host needs its own file" in set_up(site, "--backups", site.parent / "storage")) != is_copied
@@ -194,7 +240,11 @@ REFUSALS = [
     ("maxmessagesize 1M --host a.test", "whole site"), ("user_forwarding no --role frontend", "does not use"), ("servers x --server backenda", "roost host"),
     ("postfix.message_size_limit 90000000", "mail bounces"), ("postfix.a=b c", "a key has"), ("webmail.a'] x", "a key has"),
     ("/etc/shadow broken", "its own"), ("/etc/cron.d/x broken", "no setting names"), ("/etc/rspamd/override.d/../../passwd broken", "plain path"),
-    ("/etc/rspamd/local.d/options.inc broken", "setup writes"), ("quotawarn 70\nadmins:eve", "one line"), ("metadata_admin " + "x" * 5000, "4096")]
+    ("/etc/rspamd/local.d/options.inc broken", "setup writes"), ("quotawarn 70\nadmins:eve", "one line"), ("metadata_admin " + "x" * 5000, "4096"),
+    ("postfix.virtual_alias_maps inline:{a@b=c@d}", "must also list socketmap"), ("postfix.smtpd_sender_login_maps static:x", "must also list"),
+    ("postfix.transport_maps hash:$config_directory/x", "--no-copy"), ("postfix.relay_recipient_maps hash:/var/lib/x", "--no-copy"),
+    ("postfix.relay_domains /etc/postfix/missing", "missing"), ("postfix.smtp_tls_CAfile /opt/ca.pem", "--no-copy"),
+    ("socketmap_listen 127.0.0.1:9999 --role frontend", "Postfix relies")]
 
 
 def test_bad_input_names_its_cause_and_changes_nothing(site):

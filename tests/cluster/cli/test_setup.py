@@ -119,6 +119,7 @@ def test_changes_by_hand_are_never_lost(site, option, mine, new):
     roost("setup", "--dir", site, "--renew")
     said = host.install()
     assert "updated cert.pem\n" in said and "kept your mupdate.conf\n" in said and "reload-or-restart roost-mupdate" in said
+    edit(host.etc / "mupdate.conf", "servers: backenda", "servers: backenda own")  # setup changes this line too
     roost("setup", "--dir", site, "--server", "b=b1.test")
     before = contents(host.etc)
     assert "would be lost in mupdate.conf;" in host.install(status=1) and contents(host.etc) == before

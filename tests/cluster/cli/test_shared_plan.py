@@ -18,7 +18,7 @@ import schedule
 from hosts import add_address, edit, own_network
 from machines import Machine, answering, revision
 from registry import connect
-from roost import Murder, status, wait_for
+from roost import Murder, wait_for
 
 pytestmark = pytest.mark.skipif(not schedule.IS_ACTIVE, reason="the services work in rounds of ten seconds")
 

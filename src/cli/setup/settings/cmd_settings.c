@@ -122,6 +122,7 @@ static bool change_settings(struct setup *owner, const struct args *a, struct fa
 
 	options.wait_s = args_number(a, "--wait", SETUP_WAIT_S);
 	options.keeps_key_edits = args_has(a, "--keep");
+	options.conflict = options.keeps_key_edits ? SETUP_KEEP : SETUP_REFUSE;
 	r.copies_files = sets && !args_has(a, "--no-copy");
 	if (!check_has_plan(owner, options.dir, why) || !read_request_scope(owner, a, &r.scope, why))
 		return false;

@@ -3,18 +3,13 @@
  * An edit is adopted only for the kinds of files that have it, so adoption changes nothing on the present hosts. */
 #include <string.h>
 
+#include "config_keys.h"
 #include "file.h"
 #include "local_edits.h"
 #include "program_settings.h"
 #include "settings_view.h"
 #include "site_files.h"
 #include "site_hosts.h"
-
-/* On a site of one host, these would seem to be agreed. */
-#define HOSTS_OWN_KEYS \
-	"postfix.inet_interfaces postfix.proxy_interfaces postfix.*_bind_address* postfix.smtp_helo_name " \
-	"postfix.mydomain postfix.smtpd_tls_*_file* postfix.tls_server_sni_maps postfix.[0-9]*.*.*:*/inet " \
-	"smtp_host smtp_helo_name"
 
 struct adoption {
 	struct setup *setup;
@@ -93,6 +88,10 @@ static bool can_be_setting(const struct adoption *a, const struct site_setting *
 	struct site_setting x = *candidate;
 
 	if (strcmp(x.value, EDIT_OF_LARGE_FILE) == 0 || is_hosts_own(&x))
+		return false;
+	if (bytes_starts(bytes_of(x.value), BYTES_LIT(EDIT_WITHOUT_WORD)))
+		return false;
+	if (site_files_find_uncopied(a->setup, x.key, x.value) != NULL)
 		return false;
 	if (strcmp(x.key, POSTFIX_SIZE_KEY) == 0 && !is_lower_postfix_limit(a, x.value))
 		return false;
@@ -199,6 +198,23 @@ static void adopt_named_file(struct adoption *a, const char *path)
 	}
 }
 
+/* A higher maxmessagesize at only the frontends would make Postfix accept mail that the backends refuse. */
+static bool do_roles_agree(const struct adoption *a, const struct site_setting *edit)
+{
+	const unsigned files = setting_files_of(a->setup, &(struct site_setting){ .key = edit->key });
+
+	if (!config_key_has(config_key_of(bytes_of(edit->key)), KEY_ACROSS_ROLES))
+		return true;
+	for (const struct setting_place *place = a->places; place->host != NULL; place++) {
+		if ((place->file & files & ~(unsigned)SITE_FILE_COMMANDS) == 0 ||
+		    !setup_list_has(&a->hosts, place->host))
+			continue;
+		if (!bytes_equal_str(bytes_of(value_at(a, place, edit->key)), edit->value))
+			return false;
+	}
+	return true;
+}
+
 static void adopt_edit(struct adoption *a, const struct site_setting *edit)
 {
 	struct setup *s = a->setup;
@@ -263,7 +279,8 @@ size_t edits_adopt(struct setup *s, const char *only_host)
 	for (const struct site_setting *edit = a.edits->first; edit != NULL; edit = edit->next) {
 		const size_t count = a.count;
 
-		if (setting_kind_of(edit->key) == SETTING_OF_ROOST && is_adoptable_now(&a, edit))
+		if (setting_kind_of(edit->key) == SETTING_OF_ROOST && is_adoptable_now(&a, edit) &&
+		    do_roles_agree(&a, edit))
 			adopt_edit(&a, edit);
 		if (a.count > count)
 			join_role_settings(&a, edit->key);

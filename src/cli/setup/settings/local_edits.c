@@ -59,6 +59,8 @@ void local_edits_add_file(struct edit_collection *c, const char *path)
 void local_edits_add(struct edit_collection *c, const char *key, const char *value)
 {
 	put_edit(c, key, value);
+	if (setting_key_matches(HOSTS_OWN_KEYS, key))
+		return;
 	for (const char *const *path = site_files_named_by(c->setup, key, value); *path != NULL; path++)
 		local_edits_add_file(c, *path);
 }
@@ -82,9 +84,16 @@ static const char *operators_words(struct edit_collection *c, const char *key, c
 {
 	struct setup *s = c->setup;
 	const struct site_setting *setting = setting_at(s, &c->place, key);
-	struct bytes rest = bytes_of(own), word;
+	struct bytes rest = bytes_of(offered), word;
 	const char *words = "";
 
+	while (words_next(&rest, &word)) {
+		const bool is_setups = setting == NULL || !bytes_has_word(bytes_of(setting->value), word);
+
+		if (is_setups && !bytes_has_word(bytes_of(own), word))
+			return arena_printf(&s->arena, EDIT_WITHOUT_WORD "%.*s) %s", BYTES_FMT(word), own);
+	}
+	rest = bytes_of(own);
 	while (words_next(&rest, &word)) {
 		if (!bytes_has_word(bytes_of(offered), word) ||
 		    (setting != NULL && bytes_has_word(bytes_of(setting->value), word)))

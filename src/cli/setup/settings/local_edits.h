@@ -13,6 +13,13 @@
 /* The value of an edited file whose content is not stored. */
 #define EDIT_OF_OWN_FILE "(edited)"
 #define EDIT_OF_LARGE_FILE "(too large)"
+/* The beginning of the value of a list from which one of setup's words was removed. No setting can express that. */
+#define EDIT_WITHOUT_WORD "(without "
+/* These never become settings, and their files stay on their host. On a site of one host, they would seem agreed. */
+#define HOSTS_OWN_KEYS \
+	"postfix.inet_interfaces postfix.proxy_interfaces postfix.*_bind_address* postfix.smtp_helo_name " \
+	"postfix.mydomain postfix.smtpd_tls_*_file* postfix.smtp_tls_*key_file postfix.smtp_tls_*cert_file " \
+	"postfix.smtp_tls_chain_files postfix.tls_server_sni_maps postfix.[0-9]*.*.*:*/inet smtp_host smtp_helo_name"
 
 /* The edits of this machine, while they are collected. */
 struct edit_collection {

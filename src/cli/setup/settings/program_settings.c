@@ -149,6 +149,16 @@ static bool is_indexed_table(struct setup *s, const char *value, const char *pat
 	return false;
 }
 
+/* The source of a table has one of three formats, which its parameter decides. */
+static bool build_table(struct setup *s, const char *name, const char *table, struct fault *why)
+{
+	if (strcmp(name, "alias_database") == 0)
+		return setup_run(s, SETUP_ARGS("postalias", table), NULL, why) != NULL;
+	if (strcmp(name, "tls_server_sni_maps") == 0)
+		return setup_run(s, SETUP_ARGS("postmap", "-F", table), NULL, why) != NULL;
+	return setup_run(s, SETUP_ARGS("postmap", table), NULL, why) != NULL;
+}
+
 bool program_settings_build_tables(struct setup *s, const char *name, const char *value, struct fault *why)
 {
 	const char *key = arena_printf(&s->arena, POSTFIX_KEY_PREFIX "%s", name), *table;
@@ -156,8 +166,7 @@ bool program_settings_build_tables(struct setup *s, const char *name, const char
 	for (const char *const *path = site_files_named_by(s, key, value); *path != NULL; path++) {
 		if (!setup_exists(*path))
 			return fault_set(why, FAULT_OPERATOR, "%s names %s, which this host lacks", key, *path);
-		if (is_indexed_table(s, value, *path, &table) &&
-		    setup_run(s, SETUP_ARGS("postmap", table), NULL, why) == NULL)
+		if (is_indexed_table(s, value, *path, &table) && !build_table(s, name, table, why))
 			return false;
 	}
 	return true;

@@ -44,6 +44,7 @@ static const struct derived_keys {
 static const struct derived_keys derived_site_keys[] = {
 	{ "defaultdomain virtdomains", "it decides the names of the accounts; see domains.md" },
 	{ "public_name", "use `roost setup move DOMAIN --public-name NAME`" },
+	{ "socketmap_listen policy_listen dovecot_auth_listen", "Postfix relies on setup's address" },
 	{ "service_address", "use `roost setup --service-address`" },
 	{ "spf_include", "use `roost setup --spf-include`" },
 	{ "alerts alert_to alert_ping_url", "use `roost setup --alerts` or `--alert-ping`" },
@@ -81,6 +82,23 @@ static bool check_is_not_derived(const struct derived_keys *row, const char *key
 	for (; row->patterns != NULL; row++) {
 		if (setting_key_matches(row->patterns, key))
 			return fault_set(why, FAULT_CLIENT, "%s cannot be a setting: %s", key, row->advice);
+	}
+	return true;
+}
+
+/* Without Roost's table in these, Postfix bounces valid recipients or lets users forge senders. */
+static bool check_keeps_roosts_table(const struct site_setting *x, struct fault *why)
+{
+	static const char *const tables[][2] = {
+		{ "postfix.virtual_mailbox_domains", "socketmap:inet:" SETUP_SOCKETMAP ":domains" },
+		{ "postfix.virtual_mailbox_maps", "socketmap:inet:" SETUP_SOCKETMAP ":recipients" },
+		{ "postfix.virtual_alias_maps", "socketmap:inet:" SETUP_SOCKETMAP ":aliases" },
+		{ "postfix.smtpd_sender_login_maps", "socketmap:inet:" SETUP_SOCKETMAP ":senders" },
+	};
+
+	for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
+		if (strcmp(x->key, tables[i][0]) == 0 && strstr(x->value, tables[i][1]) == NULL)
+			return fault_set(why, FAULT_CLIENT, "%s must also list %s", x->key, tables[i][1]);
 	}
 	return true;
 }
@@ -235,7 +253,7 @@ bool setting_check(struct setup *s, struct site_setting *x, const char **warning
 		return fault_set(why, FAULT_CLIENT, "the value of %s must be UTF-8 without control characters", x->key);
 	if (setting_kind_of(x->key) == SETTING_OF_FILE && !site_files_is_stored_name(x->value))
 		return fault_set(why, FAULT_CLIENT, "use `roost config set %s FILE`, which stores the file", x->key);
-	return true;
+	return check_keeps_roosts_table(x, why);
 }
 
 bool setting_adds_words(const char *key)
@@ -245,18 +263,27 @@ bool setting_adds_words(const char *key)
 }
 
 /* Other programs' settings have no table, so their names and values decide. */
+static bool has_url_with_login(const char *value)
+{
+	return fnmatch("*://*@*", value, 0) == 0;
+}
+
+bool setting_is_secret_of_program(const char *key, const char *value)
+{
+	if (setting_key_matches("*[Pp]ass* *pwd* *[Ss]ecret* *[Tt]oken* *[Kk]ey *credential* *redis_hosts", key))
+		return true;
+	return has_url_with_login(value) || setting_key_matches("*[Pp]ass* *[Ss]ecret*", value);
+}
+
 bool setting_is_secret(const char *key, const char *value)
 {
 	const struct config_key *known = config_key_of(bytes_of(key));
-	const bool has_login = fnmatch("*://*@*", value, 0) == 0;
 
 	if (known != NULL)
-		return has_login || config_key_has(known, KEY_SECRET | KEY_VERBATIM | KEY_SECRET_URL);
+		return has_url_with_login(value) || config_key_has(known, KEY_SECRET | KEY_VERBATIM | KEY_SECRET_URL);
 	if (setting_kind_of(key) == SETTING_OF_FILE)
 		return false;
 	if (setting_kind_of(key) == SETTING_OF_ROOST) /* a later release's */
 		return true;
-	if (has_login || setting_key_matches("*pass* *secret* *token* *_key *credential*", key))
-		return true;
-	return setting_key_matches("*[Pp]ass* *[Ss]ecret*", value);
+	return setting_is_secret_of_program(key, value);
 }

@@ -7,6 +7,7 @@
 
 #include "local_edits.h"
 #include "plan_steps.h"
+#include "program_settings.h"
 #include "settings_trial.h"
 #include "settings_view.h"
 #include "setup_apply.h"
@@ -21,7 +22,7 @@ typedef enum step_result settings_edit_fn(struct setup *s, struct change_run *ru
 struct change_run {
 	settings_edit_fn *edit;
 	const struct settings_request *request; /* NULL: it adopts edits */
-	bool adopts_own_edits, has_adopted, is_partial;
+	bool adopts_own_edits, has_adopted, is_partial, limits_postfix_first;
 	uint64_t awaited_trial;      /* another command's, which this one has applied first */
 	uint64_t trial;              /* its own; 0: it has changed nothing */
 	const struct fault *failure; /* of applying that; NULL: none */
@@ -100,9 +101,9 @@ static bool run_trials(const struct setup *options, struct change_run *run, stru
  * settings again, which completes an interrupted one. */
 static enum step_result edit_by_request(struct setup *s, struct change_run *run, struct fault *why)
 {
-	bool is_partial;
+	struct site_settings *first;
 
-	if (!settings_request_put(s, run->request, &is_partial, why) || !settings_check_hosts(s, why))
+	if (!settings_request_put(s, run->request, &first, why) || !settings_check_hosts(s, why))
 		return STEP_FAILED;
 	if (s->starts_hosts && !run->has_adopted && settings_request_meets_edits(s, run->request)) {
 		struct site_settings *changed = s->settings;
@@ -114,9 +115,13 @@ static enum step_result edit_by_request(struct setup *s, struct change_run *run,
 			return STEP_APPLY;
 		s->settings = changed;
 	}
-	if (!is_partial && !settings_request_check_edits(s, run->request, why))
+	if (!settings_request_check_edits(s, run->request, why))
 		return STEP_FAILED;
-	return is_partial ? STEP_APPLY : STEP_APPLY_LAST;
+	if (first == NULL)
+		return STEP_APPLY_LAST;
+	s->settings = first;
+	run->limits_postfix_first = true;
+	return STEP_APPLY;
 }
 
 /* A host may have been edited since its last report. */
@@ -134,7 +139,7 @@ static bool write_changed_folders(struct setup *s, const struct settings_request
 {
 	const struct setup_folder *folders;
 
-	if (!site_settings_read(s, why) || !settings_request_put(s, r, &(bool){ false }, why))
+	if (!site_settings_read(s, why) || !settings_request_put(s, r, &(struct site_settings *){ NULL }, why))
 		return false;
 	if (!settings_request_check_edits(s, r, why) || !site_settings_write(s, why))
 		return false;
@@ -177,7 +182,12 @@ bool settings_change(const struct setup *options, const struct settings_request 
 	setup_close(&s);
 	if (!ok || is_files_only)
 		return ok;
-	return run_trials(options, &run, why) && plan_steps_run(options, step_report, r, why);
+	if (run_trials(options, &run, why))
+		return plan_steps_run(options, step_report, r, why);
+	if (run.limits_postfix_first)
+		(void)printf("warning: Postfix may have the lower limit already; `roost config unset " POSTFIX_SIZE_KEY
+		             "` removes it\n");
+	return false;
 }
 
 static enum step_result edit_by_adoption(struct setup *s, struct change_run *run, struct fault *why)
@@ -235,6 +245,7 @@ void settings_adopt_agreed_edits(const struct setup *options)
 	struct change_run run = { .edit = edit_by_adoption };
 	const struct setup adopting = { .arena.is_secret = true,
 		                        .dir = SETUP_SITE_DIR,
+		                        .conflict = SETUP_KEEP,
 		                        .days = SETUP_DAYS,
 		                        .wait_s = options->wait_s,
 		                        .starts_hosts = true,

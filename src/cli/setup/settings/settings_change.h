@@ -15,8 +15,9 @@ struct settings_request {
 
 /* settings_request.c. These use the settings and the edits in the setup directory, and change only S->settings. */
 
-/* Check R, and put its changes into S->settings. *IS_PARTIAL_R: all hosts must apply these before the rest. */
-bool settings_request_put(struct setup *s, const struct settings_request *r, bool *is_partial_r, struct fault *why);
+/* Check R, and put its changes into S->settings. *FIRST_R is NULL, or the settings that all hosts must apply before. */
+bool settings_request_put(struct setup *s, const struct settings_request *r, struct site_settings **first_r,
+                          struct fault *why);
 /* False: an edit on a host would keep a change of R from being in force there. */
 bool settings_request_check_edits(struct setup *s, const struct settings_request *r, struct fault *why);
 /* Whether any host has edited a key of R. */

@@ -72,18 +72,34 @@ static bool put_copy(struct setup *s, const struct site_setting *naming, const c
 	return true;
 }
 
+/* Each server and each role can have its own file for a key. */
+static const char *path_of_copy(struct setup *s, const struct site_setting *x)
+{
+	const char *path = arena_printf(&s->arena, COPIED_FILES_DIR "%s", x->key);
+
+	if (x->scope.server != NULL)
+		path = arena_printf(&s->arena, "%s.%s", path, x->scope.server);
+	if (x->scope.role != NULL)
+		path = arena_printf(&s->arena, "%s+%s", path, x->scope.role);
+	return path;
+}
+
 /* A file below /etc keeps its path. Daemons cannot read most other places, and packages provide /usr. */
 static bool copy_named_files(struct setup *s, struct site_setting *x, struct fault *why)
 {
-	const char *source = setting_read_value(s, x->key, x->value);
+	const char *source = setting_read_value(s, x->key, x->value), *uncopied;
 
 	if (config_key_has(config_key_of(bytes_of(x->key)), KEY_COPIED_FILE) && source[0] != '\0' &&
 	    !setting_key_matches("/etc/* /usr/share/* " SETTING_DEFAULT, source)) {
-		x->value = arena_printf(&s->arena, COPIED_FILES_DIR "%s%s%s", x->key,
-		                        x->scope.server != NULL ? "." : "",
-		                        x->scope.server != NULL ? x->scope.server : "");
+		x->value = path_of_copy(s, x);
 		return put_copy(s, x, x->value, source, why);
 	}
+	uncopied = site_files_find_uncopied(s, x->key, x->value);
+	if (uncopied != NULL)
+		return fault_set(why, FAULT_CLIENT,
+		                 "%s: %.200s cannot be copied; give a full path below /etc, or add --no-copy if each "
+		                 "host has the file",
+		                 x->key, uncopied);
 	for (const char *const *path = site_files_named_by(s, x->key, x->value); *path != NULL; path++) {
 		if (!put_copy(s, x, *path, *path, why))
 			return false;
@@ -255,27 +271,28 @@ static bool remove_other_size_limits(struct setup *s, const struct settings_requ
 }
 
 /* Roost would bounce a message that any Postfix still accepts, so a lower limit reaches all of them first. */
-static bool put_lower_postfix_limit(struct setup *s, uint64_t size, bool *is_partial_r, struct fault *why)
+static bool put_lower_postfix_limit(struct setup *s, uint64_t size, struct site_settings **first_r, struct fault *why)
 {
 	const char *value = arena_printf(&s->arena, "%" PRIu64, size);
 	struct site_settings *complete = s->settings;
 
 	if (!site_settings_read(s, why))
 		return false;
-	*is_partial_r = !bytes_equal_str(bytes_of(site_settings_value(s, POSTFIX_SIZE_KEY)), value);
-	if (*is_partial_r)
+	if (!bytes_equal_str(bytes_of(site_settings_value(s, POSTFIX_SIZE_KEY)), value)) {
 		settings_put(s, s->settings, &(struct setting_scope){ 0 }, POSTFIX_SIZE_KEY, value);
-	else
-		s->settings = complete;
+		*first_r = s->settings;
+	}
+	s->settings = complete;
 	return true;
 }
 
-bool settings_request_put(struct setup *s, const struct settings_request *r, bool *is_partial_r, struct fault *why)
+bool settings_request_put(struct setup *s, const struct settings_request *r, struct site_settings **first_r,
+                          struct fault *why)
 {
 	const uint64_t old_size = program_settings_max_message(s, s->frontends.at[0]);
 	uint64_t size;
 
-	*is_partial_r = false;
+	*first_r = NULL;
 	if (!check_request_scope(s, &r->scope, why))
 		return false;
 	for (const struct site_setting *change = r->changes; change != NULL; change = change->next) {
@@ -290,7 +307,7 @@ bool settings_request_put(struct setup *s, const struct settings_request *r, boo
 	size = program_settings_max_message(s, s->frontends.at[0]);
 	if (size >= old_size || !s->starts_hosts || s->domain == NULL)
 		return true;
-	return put_lower_postfix_limit(s, size, is_partial_r, why);
+	return put_lower_postfix_limit(s, size, first_r, why);
 }
 
 static bool limits_message_size(struct setup *s, const struct site_setting *edit)

@@ -91,6 +91,16 @@ static bool has_other_value(const struct site_setting *x, const struct site_sett
 	return other == NULL || strcmp(other->value, x->value) != 0;
 }
 
+static bool has_other_mail_setting(const struct site_settings *all, const struct site_settings *others)
+{
+	for (const struct site_setting *x = all->first; x != NULL; x = x->next) {
+		if (setting_key_matches(POSTFIX_KEY_PREFIX "* /etc/postfix/* /etc/rspamd/* lmtp_listen", x->key) &&
+		    has_other_value(x, others))
+			return true;
+	}
+	return false;
+}
+
 static bool changes_mail_programs(struct setup *s)
 {
 	const struct site_settings *earlier;
@@ -99,12 +109,9 @@ static bool changes_mail_programs(struct setup *s)
 	if (read_trial_file(s, EARLIER_SETTINGS_FILE, &text) == 0)
 		return false;
 	earlier = settings_parse(s, text, EARLIER_SETTINGS_FILE, NULL);
-	for (const struct site_setting *x = s->settings->first; earlier != NULL && x != NULL; x = x->next) {
-		if (setting_key_matches(POSTFIX_KEY_PREFIX "* /etc/postfix/* /etc/rspamd/*", x->key) &&
-		    has_other_value(x, earlier))
-			return true;
-	}
-	return false;
+	if (earlier == NULL)
+		return false;
+	return has_other_mail_setting(s->settings, earlier) || has_other_mail_setting(earlier, s->settings);
 }
 
 /* Postfix starts with many wrong values, and then defers or refuses all mail. */

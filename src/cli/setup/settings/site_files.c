@@ -94,7 +94,7 @@ bool site_files_add_one(struct setup *s, struct setup_folder *f, const char *pat
 /* The readers of a file on one host. */
 struct file_readers {
 	unsigned files; /* of enum site_file */
-	bool is_secret, is_postfixs;
+	bool is_secret, is_postfixs, is_roosts;
 };
 
 static void add_readers_at(struct setup *s, const struct setting_place *place, const char *path,
@@ -109,6 +109,7 @@ static void add_readers_at(struct setup *s, const struct setting_place *place, c
 			readers->files |= place->file;
 			readers->is_secret |= config_key_has(config_key_of(bytes_of(x->key)), KEY_LOGIN_ONLY);
 			readers->is_postfixs |= setting_kind_of(x->key) == SETTING_OF_POSTFIX;
+			readers->is_roosts |= setting_kind_of(x->key) == SETTING_OF_ROOST;
 		}
 	}
 }
@@ -116,7 +117,7 @@ static void add_readers_at(struct setup *s, const struct setting_place *place, c
 /* roost.sysusers has the members of the groups. */
 static const char *group_of_readers(const struct setup *s, const struct file_readers *readers)
 {
-	if (readers->is_postfixs)
+	if (readers->is_postfixs && !readers->is_roosts)
 		return "postfix";
 	if (readers->files == SITE_FILE_BACKEND)
 		return "roost";

@@ -20,6 +20,8 @@ bool site_files_is_stored_name(const char *name);
 bool site_files_is_rspamds(const char *path);
 /* The paths that the setting KEY names with VALUE, and that all hosts need. The array ends with NULL. */
 const char *const *site_files_named_by(struct setup *s, const char *key, const char *value);
+/* A part of VALUE that names a file which is neither among those nor from a package, or NULL. */
+const char *site_files_find_uncopied(struct setup *s, const char *key, const char *value);
 /* Store CONTENT, and return the value of a setting that refers to it. */
 const char *site_files_store(struct setup *s, struct bytes content, struct fault *why);
 /* That value, without storing anything. */

@@ -264,6 +264,20 @@ bool site_settings_provide(struct setup *s, struct fault *why)
 	return site_settings_read(s, why);
 }
 
+/* Returns whether there were any. */
+static bool remove_role_settings(struct setup *s, const char *key)
+{
+	bool has_removed = false;
+
+	for (const struct site_setting *x = s->settings->first; x != NULL; x = x->next) {
+		if (strcmp(x->key, key) != 0 || x->scope.role == NULL || x->scope.host != NULL)
+			continue;
+		settings_put(s, s->settings, &x->scope, key, NULL);
+		has_removed = true;
+	}
+	return has_removed;
+}
+
 bool site_settings_set(struct setup *s, const char *key, const char *value, struct fault *why)
 {
 	struct site_setting x = { .key = key, .value = value };
@@ -272,7 +286,7 @@ bool site_settings_set(struct setup *s, const char *key, const char *value, stru
 		return false;
 	if (value != NULL && !setting_check(s, &x, &(const char *){ NULL }, why))
 		return false;
-	if (value == NULL && settings_find(s->settings, &x.scope, key) == NULL)
+	if (!remove_role_settings(s, key) && value == NULL && settings_find(s->settings, &x.scope, key) == NULL)
 		return true;
 	settings_put(s, s->settings, &x.scope, x.key, x.value);
 	return site_settings_write(s, why);

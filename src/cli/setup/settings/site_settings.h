@@ -61,7 +61,7 @@ bool site_settings_read(struct setup *s, struct fault *why);
 bool site_settings_write(struct setup *s, struct fault *why);
 /* Read the file, after creating it with RULES_SETTINGS if the site is new. */
 bool site_settings_provide(struct setup *s, struct fault *why);
-/* Check and store KEY for the whole site. A VALUE of NULL removes it. */
+/* Check and store KEY for the whole site, and remove its settings for roles. A VALUE of NULL removes it. */
 bool site_settings_set(struct setup *s, const char *key, const char *value, struct fault *why);
 /* The value of KEY for the whole site, or NULL. */
 const char *site_settings_value(struct setup *s, const char *key);
@@ -87,6 +87,8 @@ const char *setting_written_value(struct setup *s, const char *key, const char *
 bool setting_adds_words(const char *key);
 /* Whether the value must not be shown. */
 bool setting_is_secret(const char *key, const char *value);
+/* The same for an option of Postfix or Roundcube, as far as its name and its value tell. */
+bool setting_is_secret_of_program(const char *key, const char *value);
 
 /* setting_places.c: which setting applies to which file. */
 

@@ -23,6 +23,10 @@
 	"/etc/roost/archive.key /etc/roost/smarthost-login /etc/roost/users /etc/roost/daemons /etc/roost/*.conf " \
 	"/etc/roost/public/* /etc/roost/setup/* /etc/roost/.setup/*"
 
+#define POSTFIX_KEYS_WITH_PLAIN_PATHS "*file *_files *_domains *networks *_list *_exceptions"
+/* Postfix itself writes these files. */
+#define POSTFIX_KEYS_OF_STATE "postfix.*cache* postfix.address_verify_map postfix.maillog_file"
+
 static bool is_plain_path(const char *path)
 {
 	const struct bytes text = bytes_of(path);
@@ -78,6 +82,56 @@ static void add_postfix_tables(struct setup *s, const char **paths, struct bytes
 	}
 }
 
+/* Take the next entry off *REST, where commas or spaces separate them. NULL: there is none. */
+static const char *take_list_entry(struct setup *s, struct bytes *rest)
+{
+	char *text = arena_str(&s->arena, *rest);
+	const size_t start = strspn(text, ", \t");
+	const size_t end = start + strcspn(text + start, ", \t");
+
+	*rest = bytes_from(*rest, end);
+	text[end] = '\0';
+	return end > start ? text + start : NULL;
+}
+
+/* A list such as relay_domains can name a file of entries, without a type. */
+static void add_postfix_lists(struct setup *s, const char **paths, struct bytes value)
+{
+	for (const char *entry; (entry = take_list_entry(s, &value)) != NULL;) {
+		if (setting_key_matches("/etc/*", entry))
+			add_named_file(s, paths, bytes_of(entry));
+	}
+}
+
+static bool is_uncopied_entry(const char *key, const char *entry)
+{
+	if (setting_key_matches("/etc/* /usr/share/* *:/etc/* *:/usr/share/* *://* *unix:/* *local:/*", entry))
+		return false;
+	if (setting_key_matches("*:/* *config_directory*", entry))
+		return true;
+	if (setting_kind_of(key) == SETTING_OF_POSTFIX && !setting_key_matches(POSTFIX_KEYS_WITH_PLAIN_PATHS, key))
+		return false;
+	return entry[0] == '/';
+}
+
+const char *site_files_find_uncopied(struct setup *s, const char *key, const char *value)
+{
+	struct bytes rest = bytes_of(setting_read_value(s, key, value));
+
+	if (setting_key_matches(POSTFIX_KEYS_OF_STATE, key))
+		return NULL;
+	if (!setting_key_matches(POSTFIX_KEY_PREFIX "* sieve_list-*", key) &&
+	    !config_key_has(config_key_of(bytes_of(key)), KEY_COPIED_FILE))
+		return NULL;
+	if (setting_key_matches("sieve_list-*", key))
+		rest = bytes_from(rest, bytes_find(rest, ' ')); /* the first word is the list's name */
+	for (const char *entry; (entry = take_list_entry(s, &rest)) != NULL;) {
+		if (is_uncopied_entry(key, entry))
+			return entry;
+	}
+	return NULL;
+}
+
 const char *const *site_files_named_by(struct setup *s, const char *key, const char *value)
 {
 	const char **paths = arena_zalloc(&s->arena, (MAX_NAMED_FILES + 1) * sizeof(*paths));
@@ -86,8 +140,9 @@ const char *const *site_files_named_by(struct setup *s, const char *key, const c
 
 	if (setting_kind_of(key) == SETTING_OF_POSTFIX) {
 		add_postfix_tables(s, paths, read);
-		if (setting_key_matches("*file", key) && bytes_starts(read, BYTES_LIT("/etc/")))
-			add_named_file(s, paths, read);
+		if (setting_key_matches(POSTFIX_KEYS_WITH_PLAIN_PATHS, key) &&
+		    !setting_key_matches(POSTFIX_KEYS_OF_STATE, key))
+			add_postfix_lists(s, paths, read);
 	} else if (setting_key_matches("sieve_list-*", key) && list < read.n) {
 		add_named_file(s, paths, bytes_from(read, list + 1));
 	} else if (config_key_has(config_key_of(bytes_of(key)), KEY_COPIED_FILE) &&

@@ -106,7 +106,7 @@ static bool merge_key(struct merge *m, const char *key)
 		return true;
 	if (base.n == 0 && own.n == 0 && !is_set_by_other_line(m, key))
 		append_merged_line(m, next_line);
-	if (base.n == 0)
+	if (base.n == 0 && !(setting_adds_words(key) && own.n > 0 && comes_from_settings(m, m->next, key)))
 		return true;
 	if (setting_adds_words(key) && own.n > 0 && next.n > 0)
 		next_line = merge_words(m, base, own, next);

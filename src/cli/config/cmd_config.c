@@ -243,7 +243,7 @@ static int run_config_convert(const struct args *a)
 /* clang-format off */
 const struct cli_command roost_config = {
 	.name = "config",
-	.summary = "Change and show the settings of a site, or check a configuration file",
+	.summary = "Change or show settings, or check a configuration file",
 	.description = "`set`, `unset`, `show` and `adopt` work on the settings that `roost setup` gives to all hosts. `check` and "
 	               "`convert` print all problems of a file on standard error, and exit with status 1 if there are any.",
 	.example = "roost config set maxmessagesize 100M\nroost config check /etc/imapd.conf --role backend",

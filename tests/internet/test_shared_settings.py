@@ -23,3 +23,21 @@ def test_edits_are_adopted_and_can_then_be_changed(site):
     site.sh("roost config unset quotawarn postfix.smtpd_client_connection_count_limit /etc/rspamd/local.d/ours.map")
     assert site.sh("postconf -n") == before
     site.sh("! grep quotawarn /etc/roost/*.conf && test ! -e /etc/rspamd/local.d/ours.map")
+
+
+def test_edits_that_would_harm_a_new_host_stay_edits(site):
+    site.sh("""cp -p /etc/roost/frontend.conf saved.conf; sed -i 's/^maxmessagesize:.*/maxmessagesize: 90000000/' /etc/roost/frontend.conf
+        touch /var/tmp/generic; echo 'of this host' >/etc/ssl/private/own.key
+        postconf lmtp_generic_maps=texthash:/var/tmp/generic smtp_tls_eckey_file=/etc/ssl/private/own.key""")
+    try:
+        assert "no edit that can become a setting" in site.sh("roost config adopt")
+        assert edits(site).keys() >= {"maxmessagesize", "postfix.lmtp_generic_maps", "postfix.smtp_tls_eckey_file"}
+        site.sh("! grep -r 'of this host' /etc/roost/setup/private")
+    finally:
+        site.sh("cp -p saved.conf /etc/roost/frontend.conf; postconf -X lmtp_generic_maps smtp_tls_eckey_file")
+
+
+def test_a_table_of_aliases_is_built_in_its_own_format(site):
+    site.sh("echo 'sales: fred' >/etc/postfix/aliases; roost config set postfix.alias_database 'hash:/etc/aliases, hash:/etc/postfix/aliases'")
+    assert site.sh("postalias -q sales /etc/postfix/aliases") == "fred"
+    site.sh("roost config unset postfix.alias_database")

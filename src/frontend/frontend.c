@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "capabilities.h"
 #include "config_advice.h"
 #include "config_keys.h"
 #include "fe_accounts_part.h"
@@ -197,6 +198,8 @@ static void reloaded(void *arg, const struct fault *tls_why)
 	if (tls_why != NULL)
 		log_event(LOG_ERROR, "frontend.tls.unreadable", LOG_FAULT(tls_why));
 	take_limits(fe);
+	if (fe->capabilities != NULL)
+		capabilities_reload(fe->capabilities);
 	FE_PARTS_EACH (part, fe, reloaded)
 		part->reloaded(fe);
 	if (is_login_process(fe->config))

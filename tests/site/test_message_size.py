@@ -20,9 +20,9 @@ def site(tmp_path):
 
 
 def limits(site):
-    """Those of Postfix and of Roost."""
+    """Those of Postfix and of the frontend."""
     with site.submission("fred") as smtp, site.imap("fred") as imap:
-        return int(smtp.esmtp_features["size"]), int(imap.status("INBOX", "(APPENDLIMIT)")[1][0].split()[-1].rstrip(b")"))
+        return int(smtp.esmtp_features["size"]), int(imap.capability()[1][0].partition(b"APPENDLIMIT=")[2].split()[0])
 
 
 def test_a_message_above_the_former_limit_arrives(site):

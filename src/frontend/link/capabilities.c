@@ -496,6 +496,17 @@ void capabilities_recall(struct capabilities *c)
 	merge(c);
 }
 
+void capabilities_reload(struct capabilities *c)
+{
+	merge(c);
+	MAP_EACH (entry, &c->servers) {
+		const struct known *k = entry.value;
+
+		if (k->was_heard_of)
+			capabilities_probe(c, bytes_of(k->name));
+	}
+}
+
 void capabilities_stop(struct capabilities *c)
 {
 	c->is_stopped = true;

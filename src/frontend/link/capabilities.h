@@ -18,6 +18,8 @@ struct capabilities;
 struct capabilities *capabilities_new(struct frontend *fe);
 /* Take what was kept beside the list: once, when the list is open. */
 void capabilities_recall(struct capabilities *c);
+/* After a reload: announce the frontend's new size limit, and ask the servers for theirs. */
+void capabilities_reload(struct capabilities *c);
 /* End what is under way; nothing is learned from then on. */
 void capabilities_stop(struct capabilities *c);
 /* When all loops have ended. Sets *C to NULL; NULL is allowed. */

@@ -11,7 +11,7 @@ import pytest
 from fixtures import own_murder as murder  # noqa: F401
 from imap_commands import ok
 from mupdate import Mupdate
-from roost import OPEN_BACKENDS, PASSWORD, Murder, http, wait_for
+from roost import OPEN_BACKENDS, PASSWORD, Murder, http, reload, wait_for
 
 OLD = "IMAP4rev1 LITERAL+ ID ENABLE SASL-IR NAMESPACE UIDPLUS MOVE UNSELECT ACL RIGHTS=kxten ESEARCH condstore IDLE APPENDLIMIT=9999"
 
@@ -142,6 +142,14 @@ def test_all_that_the_backends_have():
     assert inside == own
     assert "IMAP4rev2" in greeting and {x for x in greeting if not x.startswith(("AUTH=", "STARTTLS"))} <= inside
     murder.stop()
+
+
+@pytest.mark.parametrize("limit", [1_000_000, 200_000_000])
+def test_a_reload_announces_the_new_size_limit(murder, limit):
+    reload(murder.first, maxmessagesize=limit)
+    offered(murder)  # at this login, the frontend learns the backend's limit before its own
+    reload(murder.frontends[0], maxmessagesize=limit)
+    wait_for(lambda: f"APPENDLIMIT={limit}" in inside_now(murder), "the new limit")
 
 
 def test_no_more_than_an_old_backend_has(murder, old):

@@ -98,7 +98,8 @@ def test_two_operators_at_once(site):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         runs = [pool.submit(site.hosts[name].sh, f"roost config set {change} --wait 400")
                 for name, change in (("second", "junk_expire 30d"), ("third", "trash_expire 20d"))]
-        assert [run.result() for run in runs]
+        for run in runs:
+            run.result()
     for host in site.hosts:
         assert host.sh("grep -h '^junk_expire\\|^trash_expire' /etc/roost/backend-*.conf | sort") == "junk_expire: 30d\ntrash_expire: 20d"
 
@@ -138,6 +139,7 @@ def test_a_replaced_host_has_the_settings(site, name):
     join(site, lost)
     assert_decided(site, lost)
     assert_renews(site, lost)
+    assert "user_forwarding: no" in lost.sh("cat /etc/roost/backend-*.conf")
     await_health(site)
 
 

@@ -199,6 +199,12 @@ static const char *advise_agreement(struct health *h, const struct key_compariso
 	const char *action = config_key_has(c->key, KEY_RESTART) ? "restart" : "reload";
 	const char *option = c->scope.server != NULL ? " --server SERVER" : "";
 
+	if (is_site_of_setup(h) && config_key_has(c->key, KEY_ACROSS_ROLES | KEY_OF_SERVER | KEY_FINDS_USERS))
+		return health_say(
+			h,
+			"Run `roost config set %s VALUE%s`, and remove the key from the files in which it was "
+			"edited.",
+			c->name, option);
 	if (!is_site_of_setup(h))
 		return health_say(h,
 		                  "Give %s the same value in their files, and %s them. If the difference is intended, "

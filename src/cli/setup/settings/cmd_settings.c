@@ -159,6 +159,7 @@ static bool run_settings_adopt(const struct args *a, struct fault *why)
 	struct setup owner = { .arena.is_secret = true };
 	const struct setup options = { .arena.is_secret = true,
 		                       .dir = SETUP_SITE_DIR,
+		                       .conflict = SETUP_KEEP,
 		                       .days = SETUP_DAYS,
 		                       .wait_s = args_number(a, "--wait", SETUP_WAIT_S),
 		                       .starts_hosts = true,

@@ -202,6 +202,7 @@ static void adopt_named_file(struct adoption *a, const char *path)
 static bool do_roles_agree(const struct adoption *a, const struct site_setting *edit)
 {
 	const unsigned files = setting_files_of(a->setup, &(struct site_setting){ .key = edit->key });
+	unsigned agreeing = 0;
 
 	if (!config_key_has(config_key_of(bytes_of(edit->key)), KEY_ACROSS_ROLES))
 		return true;
@@ -211,8 +212,9 @@ static bool do_roles_agree(const struct adoption *a, const struct site_setting *
 			continue;
 		if (!bytes_equal_str(bytes_of(value_at(a, place, edit->key)), edit->value))
 			return false;
+		agreeing |= place->file;
 	}
-	return true;
+	return (files & (SITE_FILE_FRONTEND | SITE_FILE_BACKEND) & ~agreeing) == 0; /* a host may have only one role */
 }
 
 static void adopt_edit(struct adoption *a, const struct site_setting *edit)

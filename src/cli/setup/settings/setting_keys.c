@@ -262,12 +262,12 @@ bool setting_adds_words(const char *key)
 		"admins admin_networks lmtp_admins privileged_accounts proxyservers public_ports trusted_proxies", key);
 }
 
-/* Other programs' settings have no table, so their names and values decide. */
 static bool has_url_with_login(const char *value)
 {
 	return fnmatch("*://*@*", value, 0) == 0;
 }
 
+/* Other programs' settings have no table, so their names and values decide. */
 bool setting_is_secret_of_program(const char *key, const char *value)
 {
 	if (setting_key_matches("*[Pp]ass* *pwd* *[Ss]ecret* *[Tt]oken* *[Kk]ey *credential* *redis_hosts", key))

@@ -164,7 +164,7 @@ def test_deferrals_follow_reloads_and_outlast_a_stop(m):
     assert status(first)["settings"]["defers"] == {"frontend": "frontend2", "key": "autocreate_post"}
 
 
-@pytest.mark.slow
+@pytest.mark.real_time
 @pytest.mark.older_layout
 def test_a_released_frontend_causes_no_alarm():
     keys = {**NAMES, "loops": 1, "autocreate_post": "yes", "imap_max_line": "128K"}

@@ -152,7 +152,7 @@ def test_nothing_moves_until_the_domain_can_sign_and_receive(host, tmp_path):
     assert setting(site, "former_mx_hosts", host.name) is None
 
 
-@pytest.mark.slow
+@pytest.mark.real_time
 @pytest.mark.parametrize("host", [released.LAST], indirect=True)
 def test_a_daemon_of_an_earlier_release_prevents_the_move(host, tmp_path):
     before = files_of(tmp_path / "site")

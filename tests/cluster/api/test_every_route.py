@@ -233,6 +233,7 @@ LOCAL = {
     "It needs no cluster": "help, config check, config convert, sieve run",
     "It writes the files of this host": "setup, setup install, setup invite, setup join, setup renew-due, setup separate, setup watch-address, user add, user del, archive new-key",
     "It works with the plan that only root can read": "host list, host add, host replace, host rename, host remove, host maintenance, host alone",
+    "It changes what root installs on the hosts": "config set, config unset, config adopt, setup move, setup new-secrets",
     "It is a step of a restore, during which the API may have old accounts": "server trust",
     "It needs the key and the credentials of this host's member": "archive init, archive drop-holds, test-alert",
     "It works on the disks of this host's daemon": "backup, compact, dump, mailbox check, partition remove, rebuild, reindex, replace, restore, resync, "

@@ -93,8 +93,9 @@ def test_systemd_passes_the_verified_passwords_to_the_next_login_process(site):
 def test_another_run_changes_and_restarts_nothing(site):
     site.sh("postconf 'smtpd_relay_restrictions=permit_sasl_authenticated permit_mynetworks reject_unauth_destination'")
     before = site.sh(f"{POSTFIX_FILES}; {PROCESSES}")
-    for command in SETUP, "cd /tmp; roost setup --renew":
-        assert "kept your smtpd_relay_restrictions" in site.sh(command)
+    assert "kept your smtpd_relay_restrictions" in site.sh(SETUP)
+    assert site.sh("roost config show postfix.smtpd_relay_restrictions | grep -w site"), "the edit is adopted"
+    site.sh("cd /tmp; roost setup --renew")
     assert site.sh(f"{POSTFIX_FILES}; {PROCESSES}") == before
     assert "roost domain create example.net" in site.host.fails("roost setup --domain example.net")
 

@@ -24,7 +24,7 @@ static const struct text_quantity {
 	{ "sieve_vacation_min_response", QUANTITY_MS, 1000 },
 	{ "sieve_vacation_max_response", QUANTITY_MS, 1000 },
 	{ "sieve_duplicate_max_expiration", QUANTITY_MS, 1000 },
-	{ NULL },
+	{ 0 },
 };
 
 static json_t *digest_string(struct bytes text)

@@ -107,7 +107,7 @@ def test_every_command_in_the_manual_parses(commands):
 def test_every_option_is_used_and_every_used_option_is_declared(commands):
     """Reading an undeclared option aborts the process, so a typing error in a rare branch must be found here."""
     source = "".join(path.read_text() for path in TOP.glob("src/cli/**/*.c"))
-    source = re.sub(r'(?:SETUP_ARGS|site_public_run)\((?!"roost"|struct)[^;]*;', "", source)  # the options of other programs
+    source = re.sub(r'(?:SETUP_ARGS|site_public_run|setup_run_script)\((?!"roost"|struct)[^;]*;', "", source)  # the options of other programs
     used = set(re.findall(r'(?<!\.name = )"(--[a-z0-9-]+|-C)"', source)) - {"--help", "--version"}
     read_by_the_setup_plan = {"--mupdate", "--frontend", "--public-name"}
     assert used | read_by_the_setup_plan == {o["name"] for c in commands for o in c["options"]}

@@ -67,7 +67,7 @@ def test_every_list_has_json_and_is_tested_here():
     with_json = {c["name"] for c in commands if any(o["name"] == "--json" for o in c["options"])}
     assert {c["name"] for c in commands if c["summary"].startswith("List ") and c["usage"]} <= with_json
     source = pathlib.Path(__file__).read_text()
-    tested_elsewhere = {"help", "host list"}  # the second needs an installed site: tests/site/test_hosts.py
+    tested_elsewhere = {"help", "host list", "config show"}  # the last two need a site: tests/site/test_hosts.py, tests/cluster/cli/test_settings.py
     assert [name for name in with_json - tested_elsewhere if "result(site, " + json.dumps(name.split())[1:-1] not in source] == []
 
 

@@ -111,19 +111,40 @@ bool setup_plan_settle(struct setup *s, struct fault *why)
 /* A host that follows the plan has received these. */
 static bool write_secrets(struct setup *s, struct fault *why)
 {
-	return s->follows ||
-	       (file_make_dirs(arena_printf(&s->arena, "%s/private", s->dir), 0700, why) &&
-	        file_make_dirs(arena_printf(&s->arena, "%s/passwords", s->dir), 0700, why) &&
-	        rotation_write_files(s, why) && setup_make_accounts(s, why) && setup_make_certificates(s, why));
+	if (s->follows)
+		return true;
+	if (!file_make_dirs(arena_printf(&s->arena, "%s/private", s->dir), 0700, why))
+		return false;
+	if (!file_make_dirs(arena_printf(&s->arena, "%s/passwords", s->dir), 0700, why))
+		return false;
+	if (!rotation_write_files(s, why))
+		return false;
+	if (!setup_make_accounts(s, why))
+		return false;
+	return setup_make_certificates(s, why);
+}
+
+/* The files of the setup directory from which the hosts' folders are made. */
+static bool write_sources_of_folders(struct setup *s, struct fault *why)
+{
+	if (!write_secrets(s, why))
+		return false;
+	if (!site_settings_provide(s, why))
+		return false;
+	if (!s->follows && !settings_copy_storage_files(s, why))
+		return false;
+	if (!settings_check_changed(s, why))
+		return false;
+	if (!site_backups_write(s, why))
+		return false;
+	return s->follows || site_smarthost_write(s, s->smarthost_login, why);
 }
 
 /* Neither the plan nor a host's folder changes before all folders are known to be free of conflicts. */
 struct setup_folder *setup_write_folders(struct setup *s, struct fault *why)
 {
 	struct setup_folder *folders = arena_array(&s->arena, s->hosts.count, sizeof(*folders));
-	bool ok = write_secrets(s, why) && site_settings_provide(s, why) &&
-	          (s->follows || settings_copy_storage_files(s, why)) && settings_check_changed(s, why) &&
-	          site_backups_write(s, why) && (s->follows || site_smarthost_write(s, s->smarthost_login, why));
+	bool ok = write_sources_of_folders(s, why);
 
 	for (size_t i = 0; ok && i < s->hosts.count; i++)
 		ok = setup_fill_folder(s, s->hosts.at[i], &folders[i], why) &&

@@ -21,12 +21,8 @@ struct adoption {
 
 static const struct site_setting *edit_at(const struct adoption *a, const struct setting_place *place, const char *key)
 {
-	struct setting_scope scope = { .host = place->host };
+	const struct setting_scope scope = local_edit_scope(place, key);
 
-	if (setting_kind_of(key) == SETTING_OF_ROOST) {
-		scope.role = setting_role_name(place->file);
-		scope.server = place->server;
-	}
 	return settings_find(a->edits, &scope, key);
 }
 

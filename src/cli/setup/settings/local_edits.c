@@ -23,14 +23,21 @@ const char *local_edits_own_host(struct setup *s)
 	return NULL;
 }
 
-static void put_edit(struct edit_collection *c, const char *key, const char *value)
+struct setting_scope local_edit_scope(const struct setting_place *place, const char *key)
 {
-	struct setting_scope scope = { .host = c->place.host };
+	struct setting_scope scope = { .host = place->host };
 
 	if (setting_kind_of(key) == SETTING_OF_ROOST) {
-		scope.role = setting_role_name(c->place.file);
-		scope.server = c->place.server;
+		scope.role = setting_role_name(place->file);
+		scope.server = place->server;
 	}
+	return scope;
+}
+
+static void put_edit(struct edit_collection *c, const char *key, const char *value)
+{
+	const struct setting_scope scope = local_edit_scope(&c->place, key);
+
 	if (strlen(value) > MAX_SETTING_BYTES)
 		value = EDIT_OF_LARGE_FILE;
 	if (strpbrk(key, "\r\n") == NULL && strstr(key, ": ") == NULL && c->count++ < MAX_EDITS)

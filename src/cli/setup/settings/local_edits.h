@@ -34,6 +34,8 @@ struct edit_collection {
 
 /* This machine's name in the plan, or NULL. */
 const char *local_edits_own_host(struct setup *s);
+/* The scope of an edit of KEY at PLACE. */
+struct setting_scope local_edit_scope(const struct setting_place *place, const char *key);
 /* Add an edit at C->place, and the files that it names. */
 void local_edits_add(struct edit_collection *c, const char *key, const char *value);
 /* Add the file PATH with its present content, unless the settings have that. */

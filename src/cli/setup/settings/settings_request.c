@@ -134,17 +134,6 @@ bool settings_copy_storage_files(struct setup *s, struct fault *why)
 	return !has_copied || site_settings_write(s, why);
 }
 
-static bool is_named_or_rspamds(struct setup *s, const char *path)
-{
-	for (const struct site_setting *x = s->settings->first; x != NULL; x = x->next) {
-		for (const char *const *named = site_files_named_by(s, x->key, x->value); *named != NULL; named++) {
-			if (strcmp(*named, path) == 0)
-				return true;
-		}
-	}
-	return site_files_is_rspamds(path);
-}
-
 static bool stored_file_has(struct setup *s, const char *name, const char *text, struct bytes *content_r)
 {
 	if (!site_files_is_stored_name(name))
@@ -161,7 +150,7 @@ static bool store_file_setting(struct setup *s, struct site_setting *x, struct f
 
 	if (!setting_check_key(s, x, why))
 		return false;
-	if (!is_named_or_rspamds(s, x->key))
+	if (!site_files_is_named(s, x->key) && !site_files_is_rspamds(x->key))
 		return fault_set(why, FAULT_CLIENT,
 		                 "no setting names %s, and it is not in Rspamd's local.d or override.d", x->key);
 	x->value = store_source_file(s, x->value, why);

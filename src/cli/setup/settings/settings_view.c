@@ -77,12 +77,8 @@ struct place_view {
 
 static const struct site_setting *viewed_edit(const struct place_view *v, const char *key)
 {
-	struct setting_scope scope = { .host = v->place->host };
+	const struct setting_scope scope = local_edit_scope(v->place, key);
 
-	if (setting_kind_of(key) == SETTING_OF_ROOST) {
-		scope.role = setting_role_name(v->place->file);
-		scope.server = v->place->server;
-	}
 	return settings_find(v->edits, &scope, key);
 }
 

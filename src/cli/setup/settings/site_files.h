@@ -26,6 +26,8 @@ const char *site_files_find_uncopied(struct setup *s, const char *key, const cha
 const char *site_files_store(struct setup *s, struct bytes content, struct fault *why);
 /* That value, without storing anything. */
 const char *site_files_stored_name(struct setup *s, struct bytes content);
+/* Whether any setting names PATH. */
+bool site_files_is_named(struct setup *s, const char *path);
 /* Remove the settings of files that no other setting names. */
 void site_files_forget_unnamed(struct setup *s);
 /* Delete the stored files to which nothing refers. */

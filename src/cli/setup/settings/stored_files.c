@@ -207,7 +207,7 @@ const char *site_files_store(struct setup *s, struct bytes content, struct fault
 	return site_copy_put(s, s->dir, name, content, why) ? name : NULL;
 }
 
-static bool is_named_by_setting(struct setup *s, const char *path)
+bool site_files_is_named(struct setup *s, const char *path)
 {
 	for (const struct site_setting *x = s->settings->first; x != NULL; x = x->next) {
 		for (const char *const *named = site_files_named_by(s, x->key, x->value); *named != NULL; named++) {
@@ -223,7 +223,7 @@ void site_files_forget_unnamed(struct setup *s)
 	for (const struct site_setting *x = s->settings->first; x != NULL; x = x->next) {
 		if (setting_kind_of(x->key) != SETTING_OF_FILE || site_files_is_rspamds(x->key))
 			continue;
-		if (!is_named_by_setting(s, x->key))
+		if (!site_files_is_named(s, x->key))
 			settings_put(s, s->settings, &x->scope, x->key, NULL);
 	}
 }

@@ -176,6 +176,20 @@ def test_a_released_frontend_causes_no_alarm():
         assert not differences(new) and answers(new, "nobody@example.org") == REFUSED
 
 
+@pytest.mark.real_time
+@pytest.mark.older_layout
+@pytest.mark.skipif(not HAS_SLAPD, reason="slapd is not installed")
+@pytest.mark.known_fault("A frontend without LDAP bounces the mail of users whom only a frontend of 0.5.0 finds there.")
+def test_a_frontend_without_ldap_bounces_nothing_beside_a_released_one():
+    slapd = Slapd(entries=[person("lena", mail="lena.berg@example.org")])
+    ldap = {"account_source": "ldap", "ldap_uri": slapd.url, "ldap_base": "dc=example"}
+    with contextlib.ExitStack() as undo:
+        undo.callback(slapd.stop)
+        m = undo.enter_context(Murder(limits=NAMES, loops=1))
+        m.add_frontend({**NAMES, "loops": 1, **ldap}, executable=released.executable(released.LAST))
+        assert answers(add_mx(m), "lena.berg@example.org")[:2] == DEFERRED[:2]
+
+
 def documented_scopes():
     rows = re.findall(r"(?m)^\| `([\w-]+)` \| ([MBFT ]+) \|(?:[^|]*\|){3} ([a-z, ]+) \|", read("docs/reference/configuration.md"))
     return {key: (used_by, scope) for key, used_by, scope in rows}

@@ -88,7 +88,7 @@ static bool has_published_reloadable_keys(struct registry_txn *t)
 	const struct config *config = naming.role->config;
 	const json_t *own = registry_peek(t, NAMING_RECORDS, buffer_bytes(&naming.name));
 
-	if (naming.role->class->kind == ROSTER_FRONTEND && !lookup_rules_are_in(own, config))
+	if (naming.role->class->kind == ROSTER_FRONTEND && !lookup_rules_are_in(t, own, config))
 		return false;
 	return json_get_flag(own, NAMING_STRICT) == strict_accounts(config) &&
 	       json_get_flag(own, NAMING_ADMINS_MAIL_PRIVATE) == keeps_admins_mail_private(naming.role);
@@ -104,7 +104,7 @@ static bool publish_rules(void *arg, struct registry_txn *t, struct fault *why)
 		registry_set_flag(own, NAMING_CONFIRMED, false);
 	naming_write(own, config);
 	if (naming.role->class->kind == ROSTER_FRONTEND)
-		lookup_rules_write(own, config);
+		lookup_rules_write(t, own, config);
 	registry_set_text(own, NAMING_ORPHAN, naming_find_orphan(t, own));
 	registry_set_flag(own, NAMING_KNOWS_GROUPS_AND_DOMAINS, true);
 	registry_set_flag(own, NAMING_KNOWS_ACCESS_RULES, true);
@@ -202,7 +202,7 @@ struct runner_job naming_job = {
 	.start = start_naming,
 	.reload = runner_wake_now,
 	.runs_offline = true,
-	.on_records = { SITE_RECORDS, NAMING_RECORDS },
+	.on_records = { SITE_RECORDS, NAMING_RECORDS, EXTERNAL_RECORDS },
 };
 
 static void naming_change_json(const struct config *config, struct buffer *to)

@@ -3,6 +3,7 @@ import contextlib
 import json
 import re
 from pathlib import Path
+from unittest import mock
 
 import pytest
 
@@ -12,7 +13,7 @@ from policy import ask_policy
 from probed_mta import look_up
 from project import read
 from roost import Murder, free_port, reload, roost, status, wait_for
-from site_rules import read_keys
+from site_rules import read_keys, rules_of
 from slapd import HAS_SLAPD, Slapd, person
 from watched import get
 
@@ -176,18 +177,40 @@ def test_a_released_frontend_causes_no_alarm():
         assert not differences(new) and answers(new, "nobody@example.org") == REFUSED
 
 
+def add_released_frontend(m, keys):
+    """It has the keys that its own setup writes."""
+    program = released.executable(released.LAST)
+    with mock.patch.object(m, "rules_of", lambda role: rules_of(program, role) if m.separated else {}):
+        return m.add_frontend(keys, executable=program)
+
+
 @pytest.mark.real_time
-@pytest.mark.older_layout
 @pytest.mark.skipif(not HAS_SLAPD, reason="slapd is not installed")
-@pytest.mark.known_fault("A frontend without LDAP bounces the mail of users whom only a frontend of 0.5.0 finds there.")
-def test_a_frontend_without_ldap_bounces_nothing_beside_a_released_one():
-    slapd = Slapd(entries=[person("lena", mail="lena.berg@example.org")])
+@pytest.mark.older_layout("without_login_process")
+@pytest.mark.parametrize("layout", ["with_login_process", "without_login_process"])
+def test_a_frontend_without_ldap_bounces_nothing_beside_a_released_one(layout):
+    """The released one publishes no settings, so the first account from LDAP is the only sign of its source."""
+    slapd = Slapd(entries=[person("lena", mail="lena.berg@example.org"), person("otto")])
     ldap = {"account_source": "ldap", "ldap_uri": slapd.url, "ldap_base": "dc=example"}
     with contextlib.ExitStack() as undo:
         undo.callback(slapd.stop)
         m = undo.enter_context(Murder(limits=NAMES, loops=1))
-        m.add_frontend({**NAMES, "loops": 1, **ldap}, executable=released.executable(released.LAST))
-        assert answers(add_mx(m), "lena.berg@example.org")[:2] == DEFERRED[:2]
+        old = add_released_frontend(m, {**NAMES, "loops": 1, **ldap})
+        early = add_mx(m)
+        wait_for_answers([early], "nobody@example.org", REFUSED)
+        assert delivery_code(old, "otto@example.org", b"Subject: x\r\n\r\nx\r\n", "pat@example.net") == 250
+        wait_for_answers([early], "lena.berg@example.org", DEFERRED)
+        early.stop()
+        wait_for(lambda: m.roost("frontend", "forget", early.name, check=False).returncode == 0, "it is forgotten")
+
+        new = add_mx(m)
+        assert answers(new, "lena.berg@example.org")[:2] == DEFERRED[:2], "from its first request on"
+        assert status(new)["settings"]["defers"] == {"frontend": old.name, "key": "account_source"}
+        assert domain_answer(new, "example.net") == "NOTFOUND"
+        new.stop()
+        new.values.update(ldap)
+        new.start()
+        wait_for_answers([new], "nobody@example.org", REFUSED)
 
 
 def documented_scopes():

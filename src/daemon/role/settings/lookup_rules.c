@@ -12,6 +12,7 @@
 #include "setting_digests.h"
 
 #define LOOKUP_FIELD "lookup"
+#define SOURCE_IN_USE_FIELD "source_in_use"
 /* A frontend that is down still counts for this long. It may be the only one that knows the users. */
 #define LOOKUP_ABSENCE_MS (3600 * 1000)
 
@@ -37,18 +38,48 @@ static json_t *lookup_rules_of(const struct config *config)
 	return rules;
 }
 
-void lookup_rules_write(json_t *record, const struct config *config)
+static bool note_bound_account(void *found, struct bytes name, const json_t *record)
 {
+	(void)name;
+	(void)record;
+	*(bool *)found = true;
+	return false;
+}
+
+/* Whether this process reads users from LDAP or SQL, or another one has done so. */
+static bool is_source_in_use(struct registry_txn *t, const struct config *config)
+{
+	bool found = strcmp(config_string(config, "account_source"), "none") != 0;
+
+	if (!found)
+		registry_list(t, EXTERNAL_RECORDS, BYTES_NONE, BYTES_NONE, note_bound_account, &found);
+	return found;
+}
+
+void lookup_rules_write(struct registry_txn *t, json_t *record, const struct config *config)
+{
+	registry_set_flag(record, SOURCE_IN_USE_FIELD, is_source_in_use(t, config));
 	(void)json_object_set_new(record, LOOKUP_FIELD, lookup_rules_of(config));
 }
 
-bool lookup_rules_are_in(const json_t *record, const struct config *config)
+bool lookup_rules_are_in(struct registry_txn *t, const json_t *record, const struct config *config)
 {
 	json_t *rules = lookup_rules_of(config);
 	const bool are_in = json_equal(rules, json_object_get(record, LOOKUP_FIELD));
 
 	json_decref(rules);
-	return are_in;
+	return are_in && json_get_flag(record, SOURCE_IN_USE_FIELD) == is_source_in_use(t, config);
+}
+
+static const json_t *own_naming_record(const struct config *config, struct registry_txn *t)
+{
+	struct buffer name = { 0 };
+	const json_t *record;
+
+	buffer_addf(&name, "/%s", config_string(config, "member"));
+	record = registry_peek(t, NAMING_RECORDS, buffer_bytes(&name));
+	buffer_fini(&name);
+	return record;
 }
 
 /* A frontend cannot read the file of its login process, which has published the rules of both. But its own
@@ -56,13 +87,10 @@ bool lookup_rules_are_in(const json_t *record, const struct config *config)
 static json_t *own_lookup_rules(const struct config *config, struct registry_txn *t)
 {
 	const json_t *published = NULL;
-	struct buffer name = { 0 };
 	json_t *rules;
 
-	buffer_addf(&name, "/%s", config_string(config, "member"));
 	if (has_login_process(config))
-		published = json_object_get(registry_peek(t, NAMING_RECORDS, buffer_bytes(&name)), LOOKUP_FIELD);
-	buffer_fini(&name);
+		published = json_object_get(own_naming_record(config, t), LOOKUP_FIELD);
 	if (!json_is_object(published))
 		return lookup_rules_of(config);
 	rules = json_deep_copy(published);
@@ -125,19 +153,42 @@ static const char *first_lookup_difference(const struct lookup_comparison *c, co
 	return NULL;
 }
 
-/* The record of an earlier release has no rules. */
+/* Frontends up to 0.5.0 publish no rules. Accounts from LDAP or SQL show that they may have a source which this one
+ * lacks. Only the login process may read those bindings, so its frontend assumes the worse until it has published. */
+static bool may_lack_released_source(const struct lookup_comparison *c)
+{
+	const struct config *config = c->role->config;
+	const json_t *record;
+
+	if (c->subject != LOOKUP_OF_USERS || json_object_get(c->own, "account_source") != NULL)
+		return false;
+	if (!has_login_process(config))
+		return is_source_in_use(c->txn, config);
+	record = own_naming_record(config, c->txn);
+	return record == NULL || json_get_flag(record, SOURCE_IN_USE_FIELD);
+}
+
+/* The key in which the frontend with RECORD differs, or NULL. */
+static const char *differing_lookup_key(const struct lookup_comparison *c, const json_t *record)
+{
+	const json_t *other = json_object_get(record, LOOKUP_FIELD);
+	const char *key;
+
+	if (other == NULL)
+		return may_lack_released_source(c) ? "account_source" : NULL;
+	key = first_lookup_difference(c, other, other);
+	return key != NULL ? key : first_lookup_difference(c, other, c->own);
+}
+
 static bool compare_lookup_record(void *arg, struct bytes name, const json_t *record)
 {
 	struct lookup_comparison *c = arg;
-	const json_t *other = json_object_get(record, LOOKUP_FIELD);
 	const struct bytes frontend = bytes_from(name, 1);
 	const char *key;
 
-	if (other == NULL || bytes_equal_str(frontend, config_string(c->role->config, "member")))
+	if (bytes_equal_str(frontend, config_string(c->role->config, "member")))
 		return true;
-	key = first_lookup_difference(c, other, other);
-	if (key == NULL)
-		key = first_lookup_difference(c, other, c->own);
+	key = differing_lookup_key(c, record);
 	if (key == NULL)
 		return true;
 	if (!c->includes_absent && !roster_frontend_may_return(c->role->roster, frontend, LOOKUP_ABSENCE_MS))

@@ -10,9 +10,9 @@
 enum lookup_subject { LOOKUP_OF_USERS, LOOKUP_OF_DOMAINS };
 
 /* Write the rules of CONFIG into a frontend's RECORD. Only in an update. */
-void lookup_rules_write(json_t *record, const struct config *config);
+void lookup_rules_write(struct registry_txn *t, json_t *record, const struct config *config);
 /* Whether RECORD, which may be NULL, has the rules of CONFIG. */
-bool lookup_rules_are_in(const json_t *record, const struct config *config);
+bool lookup_rules_are_in(struct registry_txn *t, const json_t *record, const struct config *config);
 
 /* Call this after a reload, and after each change of the records. It lets the next function read no record while all
  * agree. */

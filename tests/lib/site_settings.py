@@ -62,10 +62,16 @@ def observe(site, host):
     return {"banner": banner, "size": (size, append_limit), "recipients": recipients, "login": can_log_in(site, host), "verdict": verdict}
 
 
+def assert_forwarding_is_refused(site):
+    """The master decides."""
+    assert "this site allows no forwarding" in site.host.fails("roost user forward fred kim@example.net")
+
+
 def assert_decided(site, *hosts):
     running = hosts or [host for host in site.hosts if host.init]
     observed = {host.name: observe(site, host) for host in running}
     assert observed == {host.name: DECIDED for host in running}, observed
+    assert_forwarding_is_refused(site)
 
 
 def presented_after_starttls(site, host, port):

@@ -201,11 +201,12 @@ def test_the_lost_disk_logs_in_nowhere(site):
         etcd = f"curl -sS --cacert /etc/roost/ca.pem https://{host.name}.example.org:3906/health"
         assert "true" in site.sh(f"{etcd} --cert /etc/roost/cert.pem --key /etc/roost/key.pem")
         for name in "first", "third":
-            site.host.fails(f"{etcd} --cert {LOST}/setup/private/{name}.example.org.pem --key {LOST}/setup/private/{name}.example.org.key")
+            lost = f"{LOST}/setup/private/{name}.example.org"
+            assert re.search("alert|reset by peer|Broken pipe", site.host.fails(f"{etcd} --cert {lost}.pem --key {lost}.key"))
         peer = f"curl -sSk https://{host.address}:2582/webmail/ -H 'Roost-Client: 192.0.2.77' -H"
         site.sh(f"{peer} 'Roost-Key: {first_secret(site.sh(f'cat {SETUP}/passwords/webmail_key'))}'")
-        site.host.fails(f"{peer} 'Roost-Key: {lost_secret(site, 'webmail_key')}'")
-    site.host.fails(f"roost user list -C {LOST}/admin.conf")
+        assert "Empty reply" in site.host.fails(f"{peer} 'Roost-Key: {lost_secret(site, 'webmail_key')}'")
+    assert "authentication failed" in site.host.fails(f"roost user list -C {LOST}/admin.conf")
 
 
 def test_the_lost_disk_reads_neither_the_plan_nor_a_new_backup(site):
@@ -258,7 +259,7 @@ def test_the_new_dkim_key_signs_once_dns_has_it(site):
     assert "the old keys sign for: example.org" in site.sh("roost setup new-secrets")
     assert signing_selector(site) == keys["active"]
     site.publish_domain("example.org")
-    site.host.until("roost setup new-secrets | grep 'signs with its new DKIM key'")
+    wait_for(lambda: "signs with its new DKIM key" in site.sh("roost setup new-secrets"), "the resolver has the new record", 90, pause=1)
     assert signing_selector(site) == keys["waiting"]
     assert site.sh(f"cat {SETUP}/passwords/*") == passwords
 

@@ -12,7 +12,7 @@ import internet
 from front_door import CERTBOT, start_ca
 from packaged import blocks
 from roost import wait_for
-from site_settings import BANNER, LDAP_PASSWORD, SCORES, SIZE, assert_decided, assert_renews, join, reinstall, start_ldap
+from site_settings import BANNER, LDAP_PASSWORD, SCORES, SIZE, assert_decided, assert_forwarding_is_refused, assert_renews, join, reinstall, start_ldap
 from slapd import HAS_SLAPD
 
 pytestmark = pytest.mark.skipif(bool(internet.obstacle()) or not HAS_SLAPD, reason=str(internet.obstacle() or "needs slapd"))
@@ -70,6 +70,12 @@ def test_added_hosts_have_the_settings_before_they_serve(site):
     site.host.until("test -e /etc/roost/setup/private/converted", 240)
     await_health(site)
     assert_decided(site)
+
+
+def test_a_failover_allows_no_forwarding(site):
+    site.sh("roost failover backenda")
+    assert_forwarding_is_refused(site)
+    await_health(site)
 
 
 @pytest.mark.parametrize("change, cause", [

@@ -11,6 +11,7 @@ from site_rules import read_keys
 
 HOSTS = "a.test", "b.test", "c.test"
 PUBLIC_FILE = "/etc/os-release"
+LDAP_KEY_FILE = "/etc/roost/files/ldap_client_key"
 LDAP = "account_source: ldap\nldap_base: dc=example\nldap_bind_dn: cn=roost\nldap_password: top # secret\n"
 
 
@@ -186,6 +187,33 @@ def test_roles_have_their_own_copies(site):
         (folder := site.parent / role).mkdir()
         config(site, "set", "tls_login_ca_file", certificate(folder)[0], "--role", role)
     assert len({content for _, content in copied(site, HOSTS[0]).values()}) == 2
+
+
+def private_key_groups(site):
+    """The groups of the files with a private key that the settings give to the first host. "-" means that everyone can read the file."""
+    return {path: group for path, (group, content) in copied(site, HOSTS[0]).items() if "PRIVATE KEY" in content}
+
+
+def test_only_the_daemons_that_use_a_private_key_can_read_it(site):
+    cert, key = certificate(site.parent)
+    config(site, "set", "ldap_client_cert", cert, "ldap_client_key", key)
+    assert private_key_groups(site) == {LDAP_KEY_FILE: "roost-login"}
+    config(site, "set", "auth_mech", "pts", "ldap_base", "dc=example")
+    assert private_key_groups(site) == {LDAP_KEY_FILE: "roost-backup"}, "the backends now use LDAP too"
+    copies = [file for file, content in contents(site).items() if key.read_bytes() in content]
+    assert copies and [file for file in copies if file.stat().st_mode & 0o077] == []
+
+
+def test_a_private_key_is_restricted_where_the_daemons_share_an_account(tmp_path):
+    site, (cert, key) = tmp_path / "setup", certificate(tmp_path)
+    roost("setup", "--dir", site, "--mupdate", "a.test", "--server", "backenda=a.test,b.test", "--frontend", "a.test")
+    config(site, "set", "ldap_client_cert", cert, "ldap_client_key", key)
+    assert private_key_groups(site) == {LDAP_KEY_FILE: "roost"}
+
+
+def test_only_postfix_can_read_its_table_of_passwords(site):
+    config(site, "set", "postfix.smtp_sasl_password_maps", f"texthash:{PUBLIC_FILE}")
+    assert copied(site, HOSTS[1])[PUBLIC_FILE][0] == "postfix"
 
 
 def test_roost_can_read_a_file_that_postfix_names_too(site):

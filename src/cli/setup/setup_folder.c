@@ -252,11 +252,12 @@ const struct config *setup_file_config(struct setup *s, const struct setup_folde
 static bool give_program_rights(const struct setup_file *file, const char *path, struct fault *why)
 {
 	const struct group *group = file->group != NULL ? getgrnam(file->group) : NULL;
+	const mode_t mode_without_group = file->is_private ? 0600 : 0644;
 
 	if (file->group != NULL && group == NULL)
 		return fault_set(why, FAULT_OPERATOR, "%s: this host has no group %s", path, file->group);
 	if ((group != NULL && chown(path, (uid_t)-1, group->gr_gid) != 0) ||
-	    chmod(path, group != NULL ? 0640 : 0644) != 0)
+	    chmod(path, group != NULL ? 0640 : mode_without_group) != 0)
 		return fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot set its group and mode", path);
 	return true;
 }

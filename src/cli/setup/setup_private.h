@@ -225,6 +225,7 @@ struct setup_file {
 		merged;    /* CONTENT with the operator's changes, from setup_folder_compare(); empty: there are none */
 	const char *path;  /* of another program's file outside the folder; NULL: it is in the folder */
 	const char *group; /* that alone may read it; NULL: the folder's, or everybody for a file at PATH */
+	bool is_private;   /* without a GROUP, only its owner may read it, also at PATH */
 	bool is_from_settings; /* site_files.h's; the operator's version of it always stays */
 };
 

@@ -204,6 +204,15 @@ def test_only_the_daemons_that_use_a_private_key_can_read_it(site):
     assert copies and [file for file in copies if file.stat().st_mode & 0o077] == []
 
 
+def test_a_certificate_with_its_key_in_one_file_is_not_public(site):
+    (both := site.parent / "both.pem").write_bytes(b"".join(file.read_bytes() for file in certificate(site.parent)))
+    assert "has a private key" in config(site, "set", "events_ca_file", both, status=1).stderr
+    config(site, "set", "ldap_client_cert", both, "ldap_client_key", both)
+    assert list(private_key_groups(site).values()) == ["roost-login"] * 2
+    (host := Host(site, HOSTS[0])).install()
+    assert [file.stat().st_mode & 0o007 for file in host.etc.glob("files/*")] == [0, 0]
+
+
 def test_a_private_key_is_restricted_where_the_daemons_share_an_account(tmp_path):
     site, (cert, key) = tmp_path / "setup", certificate(tmp_path)
     roost("setup", "--dir", site, "--mupdate", "a.test", "--server", "backenda=a.test,b.test", "--frontend", "a.test")
@@ -260,6 +269,8 @@ def test_a_cluster_without_a_domain_has_settings(tmp_path):
 
 
 REFUSALS = [
+    ("smtpd_banner hello", "write postfix.smtpd_banner"),
+    ("quotawarn: 70", "without a colon"),
     ("maxmessagesize huge", "wants a number"), ("user_forwardin no", "user_forwarding"), ("defaultacl anyone", "wants pairs"),
     ("quotawarn 70 account_source ldap", "ldap_base: is missing"), ("sieve_default broken", "would refuse this"),
     ("sieve_default missing", "missing"), ("sieve_default large", "--no-copy"), ("sync_peers x=y:1", "roost host"),

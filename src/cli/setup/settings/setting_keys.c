@@ -184,6 +184,17 @@ static bool check_program_key(const struct site_setting *x, struct fault *why)
 	return true;
 }
 
+static bool refuse_unknown_key(struct setup *s, const char *key, struct fault *why)
+{
+	if (strchr(key, ':') != NULL)
+		return fault_set(why, FAULT_CLIENT, "write the key without a colon");
+	if (setting_key_matches("smtpd_* *_maps *_restrictions mynetworks relayhost message_size_limit", key))
+		return fault_set(why, FAULT_CLIENT, "for Postfix's parameter, write " POSTFIX_KEY_PREFIX "%s", key);
+	if (parse_one_line(s, key, "", why) == NULL)
+		return false;
+	return fault_set(why, FAULT_CLIENT, "the key is not one of Roost's; see roost.conf(5)");
+}
+
 bool setting_check_key(struct setup *s, struct site_setting *x, struct fault *why)
 {
 	if (x->key[0] == '\0' || strlen(x->key) > MAX_KEY_BYTES || !chars_are_alnum_or(bytes_of(x->key), "_-.:/+@"))
@@ -194,11 +205,8 @@ bool setting_check_key(struct setup *s, struct site_setting *x, struct fault *wh
 			return fault_set(why, FAULT_CLIENT, "only a site with a domain has Postfix and webmail");
 		return check_program_key(x, why) && check_is_not_derived(derived_keys, x->key, why);
 	}
-	if (config_key_of(bytes_of(x->key)) == NULL) {
-		if (strchr(x->key, ':') == NULL && parse_one_line(s, x->key, "", why) == NULL)
-			return false;
-		return fault_set(why, FAULT_CLIENT, "the key is not one of Roost's; see roost.conf(5)");
-	}
+	if (config_key_of(bytes_of(x->key)) == NULL)
+		return refuse_unknown_key(s, x->key, why);
 	x->key = setting_usual_key(s, x->key);
 	if (!check_is_not_derived(derived_keys, x->key, why))
 		return false;

@@ -93,13 +93,16 @@ bool site_files_add_one(struct setup *s, struct setup_folder *f, const char *pat
 
 /* The readers of a file on one host. */
 struct file_readers {
-	unsigned files; /* of enum site_file */
+	unsigned files;       /* of enum site_file */
+	bool has_private_key; /* as a certificate may that is in one file with its key */
 	bool is_secret, is_postfixs, is_roosts;
 };
 
 static void add_readers_at(struct setup *s, const struct setting_place *place, const char *path,
                            struct file_readers *readers)
 {
+	const unsigned secret_rules = KEY_LOGIN_ONLY | (readers->has_private_key ? KEY_MOVED_TO_LOGIN : 0);
+
 	for (const struct site_setting *x = s->settings->first; x != NULL; x = x->next) {
 		if (setting_at(s, place, x->key) != x)
 			continue;
@@ -107,7 +110,7 @@ static void add_readers_at(struct setup *s, const struct setting_place *place, c
 			if (strcmp(*named, path) != 0)
 				continue;
 			readers->files |= place->file;
-			readers->is_secret |= config_key_has(config_key_of(bytes_of(x->key)), KEY_LOGIN_ONLY);
+			readers->is_secret |= config_key_has(config_key_of(bytes_of(x->key)), secret_rules);
 			readers->is_postfixs |= setting_kind_of(x->key) == SETTING_OF_POSTFIX;
 			readers->is_roosts |= setting_kind_of(x->key) == SETTING_OF_ROOST;
 		}
@@ -135,6 +138,9 @@ static bool add_stored_file(struct setup *s, struct setup_folder *f, const char 
 	const char *group = "_rspamd";
 	struct bytes content;
 
+	if (!setup_read(s, arena_printf(&s->arena, "%s/%s", s->dir, x->value), &content, why))
+		return fault_context(why, "the site's copy of %s", x->key);
+	readers.has_private_key = bytes_search(content, BYTES_LIT("PRIVATE KEY-----")) < content.n;
 	if (!site_files_is_rspamds(x->key)) {
 		for (const struct setting_place *place = setting_places(s); place->host != NULL; place++) {
 			if (strcmp(place->host, host) == 0)
@@ -146,8 +152,10 @@ static bool add_stored_file(struct setup *s, struct setup_folder *f, const char 
 	} else if (!setup_list_has(&s->frontends, host)) {
 		return true;
 	}
-	if (!setup_read(s, arena_printf(&s->arena, "%s/%s", s->dir, x->value), &content, why))
-		return fault_context(why, "the site's copy of %s", x->key);
+	if (group == NULL && readers.has_private_key)
+		return fault_set(why, FAULT_CLIENT,
+		                 "%s would be public on the hosts, but has a private key; use a file without it",
+		                 x->key);
 	return site_files_add_one(s, f, x->key, group, content, why);
 }
 
@@ -200,6 +208,7 @@ void site_files_place(struct setup *s, struct setup_folder *f, bool has_programs
 		if (is_programs && (!has_programs || getgrnam(listed->group) == NULL))
 			continue;
 		file->path = place_on_host(s, f, listed->path);
+		file->is_private = has_group;
 		if (file->path != NULL && has_group && f->has_group)
 			file->group = listed->group;
 	}

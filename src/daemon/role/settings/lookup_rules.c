@@ -117,8 +117,7 @@ static bool is_read_by_source(const json_t *rules, const char *key)
  * other sites. That is necessary only if the OTHER frontend reads domains from a database. */
 static bool can_hide_domains(const json_t *other, const char *key)
 {
-	static const char *const keys =
-		"account_source account_sql_host account_sql_port account_sql_database account_sql_domain_query";
+	static const char *const keys = "account_source account_sql_database account_sql_domain_query";
 
 	if (json_object_get(other, "account_sql_domain_query") == NULL)
 		return false;

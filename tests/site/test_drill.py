@@ -19,8 +19,6 @@ from roost import wait_for
 
 pytestmark = pytest.mark.skipif(bool(internet.obstacle()), reason=str(internet.obstacle()))
 OPERATOR, FRED, ANN = "operator@example.net", "fred@example.org", "ann@example.org"
-SHORTER_TIMES = """for file in /etc/roost/backend-*.conf; do printf 'queue_takeover_s: 30\\nalert_delay_s: 30\\n' >>$file; done
-    echo 'alert_delay_s: 30' >>/etc/roost/mupdate.conf; systemctl reload roost-mupdate 'roost-backend@*'; sync"""
 
 
 def prepare(host):
@@ -64,8 +62,7 @@ def test_the_site_before_the_drill(site):
     site.sh("roost backup")
     site.backed_up = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=1)
     site.sh(f"roost setup --alerts {OPERATOR}")
-    for host in site.hosts:
-        host.sh(SHORTER_TIMES)
+    site.sh("roost config set queue_takeover_s 30 alert_delay_s 30")
     with site.imap(ANN) as client:
         client.select()
         [uid] = client.uid("SEARCH", "SUBJECT", site.early)[1]
@@ -134,7 +131,6 @@ def replace(site, lost, successor):
     prepare(new)
     site.sh(f"roost host replace {lost.name}.example.org {successor}.example.org")
     join(site, new)
-    new.sh(SHORTER_TIMES)
     site.dns.set("example.org", "MX")
     site.publish_domain("example.org")
     site.slow.server.set_down(False)

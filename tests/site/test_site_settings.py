@@ -82,6 +82,7 @@ def test_a_failover_allows_no_forwarding(site):
     ("maxmessagesize huge", "wants a number"),
     ("account_source postgresql", "no host was changed"),
     ("postfix.smtpd_baner x", "undone, because it failed on first.example.org: Postfix does not know"),
+    ("postfix.smtpd_banner ''", "failed on first.example.org: Postfix refuses its settings: fatal: bad string length"),
     ("postfix.smtpd_client_restrictions no_such_rule --wait 20", "undone, because it failed on first.example.org"),
     ("/etc/rspamd/override.d/actions.conf <(echo 'reject = {{')", "undone, because it failed on first.example.org"),
     ("partition-fast /nowhere/fast --host third.example.org", "undone, because it failed on third.example.org")])
@@ -98,6 +99,18 @@ def test_a_daemon_that_cannot_start_returns_to_its_settings(site):
     assert "undone, because it failed on third.example.org" in site.host.fails(f"roost config set {change}")
     assert "csync" not in third.sh("cat /etc/roost/*.conf")
     await_health(site)
+
+
+def test_a_full_disk_undoes_a_change(site):
+    third, before = site.hosts["third"], files_of(site)
+    third.sh("mkdir full; cp -a /etc/roost/setup/private/. full; systemctl stop roost-host; "
+             "mount -t tmpfs -o size=4M,mode=700 none /etc/roost/setup/private; cp -a full/. /etc/roost/setup/private; "
+             "cat /dev/zero >/etc/roost/setup/private/.filler || true; systemctl start roost-host")
+    printed = site.host.fails("roost config set junk_expire 9d --wait 30")
+    assert "the change was undone, because third.example.org" in printed and "No space left" in printed
+    third.sh("systemctl stop roost-host; umount /etc/roost/setup/private; rm -r full; systemctl start roost-host")
+    await_health(site)
+    assert files_of(site) == before
 
 
 def test_two_operators_at_once(site):

@@ -60,16 +60,13 @@ static enum step_result step_change(struct setup *s, const void *request, struct
 static enum step_result step_conclude(struct setup *s, const void *request, struct fault *why)
 {
 	const struct change_run *run = *(struct change_run *const *)request;
-	const char *failure = settings_trial_failure(s, run->trial);
 
-	if (settings_trial_id(s) == run->trial && run->failure != NULL)
+	if (settings_trial_id(s) == run->trial && run->failure != NULL) {
+		(void)printf("Returning to the earlier settings.\n");
 		return step_if(settings_trial_undo(s, run->failure->what, why), STEP_APPLY);
-	if (failure != NULL && s->revision != NULL && !host_has_applied(s))
-		return STEP_APPLY;
-	if (failure != NULL)
-		return step_if(fault_set(why, FAULT_OPERATOR, "the change was undone, because it failed on %s",
-		                         failure),
-		               STEP_FAILED);
+	}
+	if (settings_trial_failure(s, run->trial) != NULL)
+		return s->revision != NULL && !host_has_applied(s) ? STEP_APPLY : STEP_DONE;
 	if (run->failure != NULL) {
 		*why = *run->failure;
 		return STEP_FAILED;
@@ -77,6 +74,21 @@ static enum step_result step_conclude(struct setup *s, const void *request, stru
 	if (settings_trial_id(s) == run->trial && !settings_trial_confirm(s, why))
 		return STEP_FAILED;
 	return step_if(local_edits_record(s, why) && publish_without_applying(s, why), STEP_DONE);
+}
+
+/* A host that could not apply the change may fail to return too, as with a full disk. It follows later. */
+static bool conclude_trial(const struct setup *options, struct change_run *run, struct fault *why)
+{
+	const bool is_applied = plan_steps_run(options, step_conclude, &run, why);
+	struct setup s = *options;
+	const char *cause = settings_trial_failure(&s, run->trial);
+
+	if (cause != NULL && !is_applied)
+		(void)printf("warning: not all hosts have returned to the earlier settings: %s\n", why->what);
+	if (cause != NULL)
+		(void)fault_set(why, FAULT_OPERATOR, "the change was undone, because %s", cause);
+	setup_close(&s);
+	return is_applied && cause == NULL;
 }
 
 static bool run_trials(const struct setup *options, struct change_run *run, struct fault *why)
@@ -91,7 +103,7 @@ static bool run_trials(const struct setup *options, struct change_run *run, stru
 			*why = failure;
 			return false;
 		}
-		if (run->trial != 0 && !plan_steps_run(options, step_conclude, &run, why))
+		if (run->trial != 0 && !conclude_trial(options, run, why))
 			return false;
 	} while (run->is_partial);
 	return true;

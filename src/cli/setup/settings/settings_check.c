@@ -38,6 +38,8 @@ static struct bytes with_paths_of_check(struct setup *s, const struct setup_fold
 
 static bool write_files_to_check(struct setup *s, const struct setup_folder *f, const char *dir, struct fault *why)
 {
+	if (!store_remove_tree(dir, 1, why) || !file_make_dirs(dir, 0700, why))
+		return false;
 	for (const struct setup_file *file = f->files; file < f->files + f->count; file++) {
 		struct bytes content;
 
@@ -72,17 +74,23 @@ static bool examine_planned_config(struct setup *s, const struct installed_file 
 	return is_sound;
 }
 
-static bool check_planned_folder(struct setup *s, const struct setup_folder *f, const char *dir, struct fault *why)
+static bool check_planned_folder(struct setup *s, const struct setup_folder *f, const char *host, const char *dir,
+                                 struct fault *why)
 {
 	struct installed_file *file;
+	struct fault problem;
 
-	if (!store_remove_tree(dir, 1, why) || !file_make_dirs(dir, 0700, why) || !write_files_to_check(s, f, dir, why))
-		return false;
-	if (!installed_list(&s->arena, dir, &file, why))
-		return false;
+	if (!write_files_to_check(s, f, dir, why) || !installed_list(&s->arena, dir, &file, why))
+		return fault_context(why, "no host was changed");
 	for (; file != NULL; file = file->next) {
-		if (!examine_planned_config(s, file, why))
-			return false;
+		const char *text = problem.what;
+
+		if (examine_planned_config(s, file, &problem))
+			continue;
+		if (bytes_starts(bytes_of(text), bytes_of(dir)))
+			text += strlen(dir) + 1;
+		return fault_set(why, FAULT_CLIENT, "no host was changed, because %s would refuse this: %s", host,
+		                 text);
 	}
 	return true;
 }
@@ -107,21 +115,16 @@ bool settings_check_folders(struct setup *s, const struct setup_folder *folders,
 	const char *dir = arena_printf(&s->arena, "%s/.check", s->dir);
 
 	for (size_t i = 0; i < s->hosts.count; i++) {
-		struct fault problem;
 		bool is_sound;
 
 		if (!check_postfix_limit(s, s->hosts.at[i], why))
 			return false;
 		if (s->daemons == NULL)
 			continue;
-		is_sound = check_planned_folder(s, &folders[i], dir, &problem);
+		is_sound = check_planned_folder(s, &folders[i], s->hosts.at[i], dir, why);
 		(void)store_remove_tree(dir, 1, NULL);
-		if (is_sound)
-			continue;
-		return fault_set(why, FAULT_CLIENT, "no host was changed, because %s would refuse this: %s",
-		                 s->hosts.at[i],
-		                 problem.what +
-		                         (bytes_starts(bytes_of(problem.what), bytes_of(dir)) ? strlen(dir) + 1 : 0));
+		if (!is_sound)
+			return false;
 	}
 	return true;
 }

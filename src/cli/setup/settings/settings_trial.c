@@ -140,11 +140,11 @@ bool settings_trial_apply(struct setup *s, struct fault *why)
 		return false; /* another host has failed */
 	if (!s->follows && !s->has_begun_install && plan_serial(s) == serial)
 		return false;
-	cause = arena_printf(&s->arena, "%s: %s", own != NULL ? own : setup_machine_name(s), why->what);
+	cause = arena_printf(&s->arena, "it failed on %s: %s", own != NULL ? own : setup_machine_name(s), why->what);
 	(void)printf("error: %s\nReturning to the earlier settings.\n", cause);
 	s->lacks_directory = false;
 	if (!settings_trial_undo(s, cause, &second) || (s->follows && !plan_publish(s, plan_summary(s), &second)) ||
 	    !site_apply(s, &second))
 		return fault_set(why, second.kind, "%s. The change could not be undone: %s", cause, second.what);
-	return s->follows || fault_set(why, FAULT_OPERATOR, "the change was undone, because it failed on %s", cause);
+	return s->follows || fault_set(why, FAULT_OPERATOR, "the change was undone, because %s", cause);
 }

@@ -11,7 +11,7 @@ uint64_t settings_trial_begin(struct setup *s, struct fault *why);
 uint64_t settings_trial_id(struct setup *s);
 /* Keep the settings. */
 bool settings_trial_confirm(struct setup *s, struct fault *why);
-/* Restore the earlier settings in the setup directory, and record the cause. */
+/* Restore the earlier settings in the setup directory, and record the CAUSE, which can follow "because". */
 bool settings_trial_undo(struct setup *s, const char *cause, struct fault *why);
 /* Why the trial ID was undone, or NULL. */
 const char *settings_trial_failure(struct setup *s, uint64_t id);

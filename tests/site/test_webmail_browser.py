@@ -1,6 +1,5 @@
 """A user works with Roundcube in a browser, while the master is killed. With ROOST_PICTURES=DIR, screenshots are saved there."""
 import contextlib
-import json
 from pathlib import Path
 
 import pytest
@@ -12,6 +11,7 @@ import scratch
 from browser import PICTURES, Page, add_authenticator, chromium, emulate, wait_text
 from packaged import PASSWORD
 from roost import wait_for
+from spam_training import learned
 from webmail import ORIGIN
 
 
@@ -107,18 +107,14 @@ def test_mail_is_written_and_read_while_the_master_is_killed(site, fred):
 
 
 def test_the_junk_button_moves_mail_and_trains_the_filter(site, fred):
-    def learned():
-        statistics = json.loads(site.sh("curl -s --unix-socket /run/roost-filter/controller http://localhost/stat"))
-        return sum(file["revision"] for file in statistics["statfiles"] if file["symbol"] == "BAYES_SPAM")
-
     # The filter does not learn very short texts.
     subject, _ = arrive(site, body="Cheap watches, miracle pills, golden rings, lottery tickets and instant loans await everybody who answers today.\r\n"
                                    "Our friendly couriers deliver packages overnight, without customs, paperwork or awkward questions.")
-    before = learned()
+    before = learned(site.host)["spam"]
     fred.read(subject, "Cheap watches")
     fred.click("#toolbar-menu a.junk")
     wait_for(lambda: list(site.folders("fred", subject)) == ["Junk"], "the message is in Junk")
-    wait_for(lambda: learned() > before, "the filter has learned it")
+    wait_for(lambda: learned(site.host)["spam"] > before, "the filter has learned it")
 
 
 def test_a_filter_sorts_mail(site, fred):

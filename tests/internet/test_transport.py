@@ -124,6 +124,8 @@ def test_a_smarthost_gets_the_login_only_over_verified_tls(site):
             roost setup --smarthost mx.relay.example --smarthost-login login'""")
         assert not site.sh("postconf -h relayhost")
         site.sh("roost setup --smarthost mx.relay.example --smarthost-login login --spf-include _spf.relay.example")
+        as_newly_installed = "sed -i /^smtp_tls_security_level/d /etc/roost/.setup/postfix; postconf smtp_tls_security_level=may"
+        assert site.sh(f"{as_newly_installed}; roost setup >/dev/null; postconf -h smtp_tls_security_level") == "secure"
         assert "include:_spf.relay.example" in site.sh("roost dns example.org")
         assert site.sh("stat -c %a:%G /etc/roost/smarthost-login") == "600:root"
         subject = deferred(site, "relayed@example.net", "certificate not verified")

@@ -153,6 +153,9 @@ static bool read_postfix_settings(struct setup *s, struct postfix_plan *p, struc
 
 static bool is_debian_default(struct setup *s, const struct postfix_setting *x)
 {
+	/* Once setup has written a stricter level for a smarthost, this one is the operator's choice. */
+	if (strcmp(x->name, "smtp_tls_security_level") == 0)
+		return x->recorded == NULL && strcmp(x->present, "may") == 0;
 	return postfix_values_equal(s, x->present, DEBIAN_RELAY_RESTRICTIONS) || strstr(x->present, "snakeoil") != NULL;
 }
 

@@ -223,7 +223,7 @@ static bool show_settings(struct setup *s, const struct args *a, struct fault *w
 	}
 	print_view_rows(a, rows);
 	if (json_array_size(rows) == 0)
-		printer_text(a->out, "Nothing is set.\n");
+		printer_text(a->out, "You have no such setting or edit.\n");
 	return true;
 }
 

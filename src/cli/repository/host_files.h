@@ -21,11 +21,12 @@ bool host_files_is_latest(const struct repository_listing *l, size_t i);
 bool host_files_save(struct repository *r, uint64_t round, json_t *outcome, struct fault *why);
 
 struct host_restore {
-	const char *host;         /* NULL: this one */
-	uint64_t until;           /* 0: the latest files */
-	const char *drill;        /* replaces archive_url, and removes backup_url; may be NULL */
-	const char *recovery_key; /* its file; NULL: recovery.key beside archive_key_file */
-	json_t *daemons;          /* the result: the names of the daemons, by the paths of their configurations */
+	const char *host;          /* NULL: this one */
+	uint64_t until;            /* 0: the latest files */
+	const char *drill;         /* replaces archive_url, and removes backup_url; may be NULL */
+	const char *recovery_key;  /* its file; NULL: recovery.key beside archive_key_file */
+	json_t *daemons;           /* the result: the names of the daemons, by the paths of their configurations */
+	bool has_replaced_secrets; /* the result: the files are from before the newest recovery key */
 };
 /* Create the files that do not exist, and print their names. False with WHY. */
 bool host_files_restore(struct repository *r, struct host_restore *h, struct fault *why);

@@ -59,8 +59,7 @@ static void forget_conversion(const char *path, const json_t *file, struct buffe
 	}
 }
 
-static bool open_sealed_content(struct repository *r, const struct host_restore *h, struct buffer *content,
-                                struct fault *why)
+static bool open_sealed_content(struct repository *r, struct host_restore *h, struct buffer *content, struct fault *why)
 {
 	const char *dir = dirname(arena_str(&r->arena, bytes_of(config_string(r->config, "archive_key_file"))));
 	const char *path = h->recovery_key != NULL ? h->recovery_key : arena_printf(&r->arena, "%s/recovery.key", dir);
@@ -68,6 +67,8 @@ static bool open_sealed_content(struct repository *r, const struct host_restore 
 	struct buffer plain = { 0 };
 	const bool ok = keys != NULL && public_unseal(keys, buffer_bytes(content), &plain, why);
 
+	if (ok && public_seal_key_id(buffer_bytes(content)) != keyring_newest(keys))
+		h->has_replaced_secrets = true;
 	keyring_close(&keys);
 	buffer_fini(content);
 	*content = plain;
@@ -75,8 +76,8 @@ static bool open_sealed_content(struct repository *r, const struct host_restore 
 	       fault_context(why, "the host's files need the recovery key (--recovery-key; see reference/backups.md)");
 }
 
-static bool read_bundled_content(struct repository *r, const struct host_restore *h, const json_t *file,
-                                 struct buffer *to, struct fault *why)
+static bool read_bundled_content(struct repository *r, struct host_restore *h, const json_t *file, struct buffer *to,
+                                 struct fault *why)
 {
 	const struct bytes text = json_get_bytes(file, "content");
 	const bool is_sealed = bytes_starts(text, BYTES_LIT(HOST_FILE_SEALED));
@@ -117,7 +118,7 @@ static bool create_host_file(struct repository *r, const char *path, const json_
 	return true;
 }
 
-static bool restore_host_file(struct repository *r, const struct host_restore *h, const char *path, const json_t *file,
+static bool restore_host_file(struct repository *r, struct host_restore *h, const char *path, const json_t *file,
                               struct fault *why)
 {
 	struct buffer content = { 0 }, present = { 0 };

@@ -189,6 +189,12 @@ bool cluster_restore_host(const struct args *a, const struct config *c, struct f
 			failures++;
 		}
 	}
+	if (h.has_replaced_secrets && h.drill == NULL)
+		(void)fprintf(
+			stderr,
+			"warning: the restored passwords and keys are older than your newest recovery key. If you "
+			"have replaced them since, replace them again once the hosts run; on a site, with `roost "
+			"setup new-secrets`. Keep your present key files too, for the later backups\n");
 	repository_close(&r);
 	return ok && (failures == 0 ||
 	              fault_set(why, FAULT_OPERATOR, "the restore is incomplete; remove the cause and run it again"));

@@ -139,3 +139,11 @@ bool public_unseal(struct keyring *k, struct bytes sealed, struct buffer *to, st
 	EVP_PKEY_free(reader.key);
 	return ok || fault_set(why, FAULT_OPERATOR, "the encrypted data has been changed");
 }
+
+uint64_t public_seal_key_id(struct bytes sealed)
+{
+	struct cursor c = cursor_of(sealed);
+	uint64_t id;
+
+	return cursor_u64le(&c, &id) ? id : 0;
+}

@@ -21,5 +21,7 @@ bool public_seal(const struct public_key *key, struct bytes salt, struct bytes p
                  struct fault *why);
 /* The inverse. False with WHY, which distinguishes a missing key from changed data. */
 bool public_unseal(struct keyring *k, struct bytes sealed, struct buffer *to, struct fault *why);
+/* The id of the key that SEALED needs, or 0. */
+uint64_t public_seal_key_id(struct bytes sealed);
 
 #endif

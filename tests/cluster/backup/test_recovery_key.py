@@ -42,8 +42,9 @@ def test_only_the_recovery_key_restores_the_files(site, tmp_path):
     site.run("backup", "--test")
     assert "need the recovery key" in site.run("restore", "--cluster", on=site.safe, status=1)
     assert "wrong key" in site.run("restore", "--cluster", "--recovery-key", site.key, on=site.safe, status=1)
+    assert "new-secrets" not in site.wipe_and_restore("--recovery-key", elsewhere)
     add_key(elsewhere)
-    site.wipe_and_restore("--recovery-key", elsewhere)
+    assert "older than your newest recovery key" in site.wipe_and_restore("--recovery-key", elsewhere)
     assert message in site.mail("fred") and empty.read_bytes() == b""
     shutil.rmtree(tmp_path / "backups/hosts")
     assert "the files of no host" in site.run("backup", "--test", on=site.safe)

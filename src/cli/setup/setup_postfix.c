@@ -544,6 +544,8 @@ static bool await_postfix(struct setup *s, struct fault *why)
 	const uint64_t end = clock_mono_ms() + s->wait_s * 1000;
 
 	while (!setup_answers(SETUP_SIEVE_SMTP, "220") && !setup_unit_stays_stopped(s, "postfix")) {
+		if (!program_settings_check_log(s, why))
+			return false;
 		if (!setup_pause_until(end))
 			return fault_set(why, FAULT_OPERATOR,
 			                 "Postfix does not answer at " SETUP_SIEVE_SMTP

@@ -1,7 +1,6 @@
 /* program_checks.c - lists this host's programs for the frontend, and waits until it has proved the mail path. */
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -10,7 +9,7 @@
 #include "file.h"
 #include "health.h"
 #include "http_get.h"
-#include "settings_trial.h"
+#include "program_settings.h"
 #include "site_programs.h"
 
 #define PATH_ASK_MS 3000
@@ -101,23 +100,6 @@ static bool request_path_check(struct setup *s, const char *list, struct path_wa
 	return setup_run(s, SETUP_ARGS("systemctl", "reload", "roost-frontend"), NULL, why) != NULL;
 }
 
-/* Postfix checks most values only when a service starts for a client, and reports the result only in its log. */
-static bool check_postfix_log(struct setup *s, struct fault *why)
-{
-	const char *pattern =
-		"--grep=^fatal: (bad (string length|numerical|boolean|time)|(in )?parameter |invalid .*parameter)";
-	const uint64_t changed_s = settings_trial_id(s) / 1000000;
-	const char *since = arena_printf(&s->arena, "--since=@%" PRIu64, changed_s), *line;
-
-	if (changed_s == 0)
-		return true;
-	line = setup_run(s, SETUP_ARGS("journalctl", "--quiet", "--output=cat", "--unit=postfix*", since, pattern),
-	                 NULL, NULL);
-	if (line == NULL || line[0] == '\0')
-		return true;
-	return fault_set(why, FAULT_OPERATOR, "Postfix refuses its settings: %.*s", (int)strcspn(line, "\n"), line);
-}
-
 static bool await_path_proof(struct setup *s, const struct config *frontend, struct fault *why)
 {
 	const uint64_t end = clock_mono_ms() + s->wait_s * 1000;
@@ -131,7 +113,7 @@ static bool await_path_proof(struct setup *s, const struct config *frontend, str
 	if (!request_path_check(s, config_string(frontend, "mail_programs_file"), &w, why))
 		return false;
 	while (!is_path_proved(s, &w, why)) {
-		if (!check_postfix_log(s, why))
+		if (!program_settings_check_log(s, why))
 			return false;
 		if (!setup_pause_until(end))
 			return fault_context(

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "settings_trial.h"
 #include "site_files.h"
 #include "site_programs.h"
 #include "words.h"
@@ -182,4 +183,21 @@ bool program_settings_check_used(struct setup *s, const char *name, struct fault
 	if (listed[0] == '\0')
 		return fault_set(why, FAULT_CLIENT, "Postfix does not know or use the parameter %s", name);
 	return true;
+}
+
+/* Postfix checks most values only when a service starts for a client, and reports the result only in its log. */
+bool program_settings_check_log(struct setup *s, struct fault *why)
+{
+	const char *pattern =
+		"--grep=^fatal: (bad (string length|numerical|boolean|time)|(in )?parameter |invalid .*parameter)";
+	const uint64_t changed_s = settings_trial_id(s) / 1000000;
+	const char *since = arena_printf(&s->arena, "--since=@%" PRIu64, changed_s), *line;
+
+	if (changed_s == 0)
+		return true;
+	line = setup_run(s, SETUP_ARGS("journalctl", "--quiet", "--output=cat", "--unit=postfix*", since, pattern),
+	                 NULL, NULL);
+	if (line == NULL || line[0] == '\0')
+		return true;
+	return fault_set(why, FAULT_OPERATOR, "Postfix refuses its settings: %.*s", (int)strcspn(line, "\n"), line);
 }

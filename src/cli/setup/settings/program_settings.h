@@ -21,5 +21,7 @@ bool program_settings_of_postfix(struct setup *s, const struct setup_folder *f, 
 bool program_settings_build_tables(struct setup *s, const char *name, const char *value, struct fault *why);
 /* Whether Postfix uses its parameter NAME. */
 bool program_settings_check_used(struct setup *s, const char *name, struct fault *why);
+/* False: Postfix has refused a value since the present trial of the settings began. */
+bool program_settings_check_log(struct setup *s, struct fault *why);
 
 #endif

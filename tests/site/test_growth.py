@@ -91,6 +91,7 @@ def test_it_loses_a_host(site, name):
     lost.boot()
     site.host.until("roost status --check", 240)
     assert_nothing_is_lost(site, f"{name}.example.org")
+    assert "stopping the Postfix" not in lost.sh("journalctl --boot -t postfix/postfix-script"), "catching up with the plan drops no client"
 
 
 def test_a_replica_makes_the_backups(site):

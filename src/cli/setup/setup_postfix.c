@@ -44,6 +44,11 @@ struct postfix_plan {
  * service uses therefore keeps its value until then. Otherwise the old service could send unsigned mail. */
 enum postfix_step { POSTFIX_PARAMETERS, POSTFIX_SERVICES, POSTFIX_AFTER_RELOAD };
 
+static bool postfix_is_running(struct setup *s)
+{
+	return setup_run(s, SETUP_ARGS("postfix", "status"), NULL, NULL) != NULL;
+}
+
 static bool is_postfix_service(const struct postfix_setting *x)
 {
 	return strchr(x->name, '/') != NULL;
@@ -409,7 +414,7 @@ struct postfix_plan *setup_postfix_plan(struct setup *s, struct bytes settings, 
 	if (!read_postfix_settings(s, p, settings, why) ||
 	    (p->dir = setup_run(s, SETUP_ARGS("postconf", "-h", "config_directory"), NULL, why)) == NULL)
 		return NULL;
-	p->is_running = setup_run(s, SETUP_ARGS("postfix", "status"), NULL, NULL) != NULL;
+	p->is_running = postfix_is_running(s);
 	if (!compare_with_postfix(s, p, why) || !add_postfix_names(s, p, frontend, why) ||
 	    !check_postfix_conflicts(s, p, why) || !check_own_sending_services(s, p, why) ||
 	    !check_postfix_ports(s, p, why))
@@ -554,9 +559,11 @@ static bool await_postfix(struct setup *s, struct fault *why)
 	return true;
 }
 
-static bool reload_postfix(struct setup *s, const struct postfix_plan *p, struct fault *why)
+/* After a boot, Postfix may have started since the plan was made. A restart would then drop its clients. */
+static bool reload_postfix(struct setup *s, struct fault *why)
 {
-	const char *action = p->is_running && !setup_unit_is_marked(s, "postfix") ? "reload-or-restart" : "restart";
+	const char *action = postfix_is_running(s) && !setup_unit_is_marked(s, "postfix") ? "reload-or-restart"
+	                                                                                  : "restart";
 
 	/* A new host has it masked until now, because with Debian's settings it would reject the site's mail. */
 	return setup_run(s, SETUP_ARGS("systemctl", "unmask", "postfix"), NULL, why) != NULL &&
@@ -568,7 +575,7 @@ static bool edit_postfix_after_reload(struct setup *s, const struct postfix_plan
 {
 	for (const struct postfix_setting *x = p->at; x < p->at + p->count; x++) {
 		if (postfix_setting_changes(s, x) && postfix_step_of(s, p, x) == POSTFIX_AFTER_RELOAD)
-			return reload_postfix(s, p, why) && edit_postfix_file(s, p, POSTFIX_AFTER_RELOAD, why);
+			return reload_postfix(s, why) && edit_postfix_file(s, p, POSTFIX_AFTER_RELOAD, why);
 	}
 	return true;
 }
@@ -597,7 +604,7 @@ bool setup_postfix_apply(struct setup *s, const struct postfix_plan *p, struct f
 	if (!build_site_tables(s, p, why) || !mark_changed_interfaces(s, p, why) ||
 	    !edit_postfix_file(s, p, POSTFIX_PARAMETERS, why) || !edit_postfix_file(s, p, POSTFIX_SERVICES, why) ||
 	    !site_resolver_apply(s, p->has_clients, why) || !edit_postfix_after_reload(s, p, why) ||
-	    !record_postfix_settings(s, p, why) || !check_site_parameters(s, p, why) || !reload_postfix(s, p, why))
+	    !record_postfix_settings(s, p, why) || !check_site_parameters(s, p, why) || !reload_postfix(s, why))
 		return false;
 	setup_unit_print_state(s, "postfix");
 	return true;

@@ -94,7 +94,7 @@ bool site_files_add_one(struct setup *s, struct setup_folder *f, const char *pat
 /* The readers of a file on one host. */
 struct file_readers {
 	unsigned files;       /* of enum site_file */
-	bool has_private_key; /* as a certificate may that is in one file with its key */
+	bool has_private_key; /* a certificate can share a file with its key */
 	bool is_secret, is_postfixs, is_roosts;
 };
 

@@ -252,7 +252,6 @@ const struct cli_command roost_config_set = {
 	.name = "config set",
 	.summary = "Change a setting on all hosts of a site",
 	.operands = "[KEY VALUE...]",
-	.usage = "KEY VALUE... [OPTION]...\n--file FILE [OPTION]...",
 	.description = "Run it as root on any host. It checks the result for every host, and then applies it to one host at a "
 	               "time, by reloads or restarts. If a host fails, the change is undone. A host that is down gets it "
 	               "before it serves again. A key is one of these:\n\n"

@@ -184,11 +184,18 @@ static bool check_program_key(const struct site_setting *x, struct fault *why)
 	return true;
 }
 
+static bool lacks_postfix_prefix(const char *key)
+{
+	if (setting_kind_of(key) != SETTING_OF_ROOST || config_key_of(bytes_of(key)) != NULL)
+		return false;
+	return setting_key_matches("smtpd_* *_maps *_restrictions mynetworks relayhost message_size_limit", key);
+}
+
 static bool refuse_unknown_key(struct setup *s, const char *key, struct fault *why)
 {
 	if (strchr(key, ':') != NULL)
 		return fault_set(why, FAULT_CLIENT, "write the key without a colon");
-	if (setting_key_matches("smtpd_* *_maps *_restrictions mynetworks relayhost message_size_limit", key))
+	if (lacks_postfix_prefix(key))
 		return fault_set(why, FAULT_CLIENT, "for Postfix's parameter, write " POSTFIX_KEY_PREFIX "%s", key);
 	if (parse_one_line(s, key, "", why) == NULL)
 		return false;
@@ -248,6 +255,8 @@ bool setting_check(struct setup *s, struct site_setting *x, const char **warning
 		return fault_set(why, FAULT_LIMIT, "a value has at most %d bytes", MAX_SETTING_BYTES);
 	if (strpbrk(x->value, "\r\n") != NULL)
 		return fault_set(why, FAULT_CLIENT, "a value must be on one line");
+	if (lacks_postfix_prefix(x->key))
+		return refuse_unknown_key(s, x->key, why);
 	if (is_roosts && !is_default && chars_are_alnum_or(bytes_of(x->key), "_-.") &&
 	    !check_roost_value(s, x, warning_r, why))
 		return false;

@@ -172,7 +172,8 @@ def test_the_operators_lists_are_merged(site):
         mail = site.provider.received("a@example.net", site.submit("olga", "a@example.net", X_Mailer="Pigeon"))
         assert CLIENT.encode() not in mail.text and b"Pigeon" not in mail.text
     finally:
-        site.sh(f"postconf {shlex.join(saved)}; postfix reload")
+        site.sh("roost config unset postfix.header_checks postfix.milter_header_checks")
+    assert site.sh("postconf header_checks milter_header_checks").splitlines() == saved
 
 
 def test_submitted_mail_is_completed_and_hides_the_client(site):

@@ -220,6 +220,14 @@ def test_a_private_key_is_restricted_where_the_daemons_share_an_account(tmp_path
     assert private_key_groups(site) == {LDAP_KEY_FILE: "roost"}
 
 
+def test_a_pattern_in_an_inline_table_is_no_file(site):
+    for table in "regexp:{{/^X-Mailer:/ IGNORE}}", "pcre:{ {/^(To|Cc):/ WARN} }":
+        config(site, "set", "postfix.header_checks", table)
+        assert table in copied(site, HOSTS[1])["/etc/roost/postfix-site.settings"][1]
+    for table in "pcre:/srv/checks", "proxy:mysql:/srv/checks.cf", "unionmap:{lmdb:/srv/checks}":
+        assert "--no-copy" in config(site, "set", "postfix.header_checks", table, status=1).stderr
+
+
 def test_only_postfix_can_read_its_table_of_passwords(site):
     config(site, "set", "postfix.smtp_sasl_password_maps", f"texthash:{PUBLIC_FILE}")
     assert copied(site, HOSTS[1])[PUBLIC_FILE][0] == "postfix"

@@ -24,6 +24,9 @@
 	"/etc/roost/public/* /etc/roost/setup/* /etc/roost/.setup/*"
 
 #define POSTFIX_KEYS_WITH_PLAIN_PATHS "*file *_files *_domains *networks *_list *_exceptions"
+/* The type matters, because a pattern in an inline table, such as /^Subject:/, can end like one. */
+#define POSTFIX_TABLES_IN_FILES \
+	"*hash:/* *btree:/* *db:/* *dbm:/* *regexp:/* *pcre:/* *cidr:/* *ldap:/* *sql:/* *sqlite:/* *memcache:/*"
 /* Postfix itself writes these files. */
 #define POSTFIX_KEYS_OF_STATE "postfix.*cache* postfix.address_verify_map postfix.maillog_file"
 
@@ -107,11 +110,11 @@ static bool is_uncopied_entry(const char *key, const char *entry)
 {
 	if (setting_key_matches("/etc/* /usr/share/* *:/etc/* *:/usr/share/* *://* *unix:/* *local:/*", entry))
 		return false;
-	if (setting_key_matches("*:/* *config_directory*", entry))
+	if (setting_kind_of(key) != SETTING_OF_POSTFIX)
+		return setting_key_matches("/* *:/*", entry);
+	if (setting_key_matches(POSTFIX_TABLES_IN_FILES " *config_directory*", entry))
 		return true;
-	if (setting_kind_of(key) == SETTING_OF_POSTFIX && !setting_key_matches(POSTFIX_KEYS_WITH_PLAIN_PATHS, key))
-		return false;
-	return entry[0] == '/';
+	return entry[0] == '/' && setting_key_matches(POSTFIX_KEYS_WITH_PLAIN_PATHS, key);
 }
 
 const char *site_files_find_uncopied(struct setup *s, const char *key, const char *value)

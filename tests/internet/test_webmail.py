@@ -423,6 +423,12 @@ def test_setup_carries_over_a_malformed_card_of_another_domain_without_being_roo
     assert "X-MALFORMED:SEE ALSO:Sam" in site.sh(f"roost addressbook export {user} Default")
 
 
+def test_an_edit_of_roundcubes_options_is_found(site):
+    printed = site.sh("""echo "\\$config['support_url'] = 'https://help.example.org';" >>/etc/roundcube/config.inc.php
+                         roost config show; sed -i '$d' /etc/roundcube/config.inc.php""")
+    assert re.search(r"webmail\.support_url +https://help\.example\.org +edit", printed)
+
+
 def test_old_rows_wait_until_roost_accepts_them(site):
     site.add_user("wilbur")
     site.stored("wilbur", site.deliver("wilbur@example.org"))

@@ -13,10 +13,14 @@
 #define ROUNDCUBE_TEMPLATE "roundcube-config.php"
 #define SPARE_COPIES "*.old *.old[0-9]* *.new *.new[0-9]* *~ *.bak *.orig *.swp *.dpkg-* *.ucf-*"
 
-/* It prints the options in which the second pair of files differs from the first, in the form of settings. */
+/* It prints the options in which the second pair of files differs from the first, in the form of settings. Only
+ * root can read the first pair. The second is code that the operator has written for www-data, and so runs as that. */
 static const char compare_roundcube[] =
 	"function load($a, $b) { $config = []; ob_start(); include $a; include $b; ob_end_clean(); return $config; }"
 	"$usual = load($argv[1], $argv[2]);"
+	"$account = posix_getpwnam('www-data');"
+	"if (!chdir('/') || posix_setsid() < 0 || !posix_initgroups('www-data', $account['gid'])) exit(1);"
+	"if (!posix_setgid($account['gid']) || !posix_setuid($account['uid'])) exit(1);"
 	"foreach (load($argv[3], $argv[4]) as $key => $value) {"
 	"  if ($key === 'des_key' || (array_key_exists($key, $usual) && $usual[$key] === $value)) continue;"
 	"  if ($key === 'plugins') $value = array_values(array_diff($value, $usual[$key]));"

@@ -108,6 +108,7 @@ def test_postfix_uses_unbound_before_and_after_its_restart(old_site):
 
 
 def test_later_runs_and_restarts_keep_it_so(old_site):
+    assert "jmap: no (site)" in old_site.sh("roost setup"), "it adopts the edits"
     before = old_site.sh(STATE)
     assert "restart postfix" not in old_site.sh("roost setup separate; roost setup")
     assert old_site.sh(STATE) == before

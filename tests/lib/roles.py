@@ -37,7 +37,7 @@ def assert_is_separate(host, member="backenda1", more_public=""):
     public = f"ca.pem cert.pem frontend-cert.pem backend-cert.pem mail-programs postfix-resolv.conf dkim.txt {more_public}"
     for unit, account, names, own in [
         ("roost-frontend", "roost-frontend", "frontend.conf frontend-key.pem public", ["/var/lib/roost/frontend"]),
-        ("roost-login", "roost-login", "frontend.conf frontend-key.pem public login.conf users", ["/var/lib/roost-login"]),
+        ("roost-login", "roost-login", "frontend.conf frontend-key.pem public login.conf settings.json users", ["/var/lib/roost-login"]),
         ("roost-mupdate", "roost-mupdate", "mupdate.conf daemons key.pem", ["/var/lib/roost/mupdate"]),
     ]:
         assert account_of(host, unit) == account

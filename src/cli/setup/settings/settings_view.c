@@ -164,21 +164,33 @@ json_t *settings_view_of_daemons(struct setup *s, const char *key, const char *h
 	return v.rows;
 }
 
-/* The file has the readers of frontend.conf, which include the login process and so the API. */
+/* The API runs in the login process, if the frontend has one. False: this host has neither. */
+static bool find_group_of_api(gid_t *group_r)
+{
+	struct stat st;
+
+	if (stat(INSTALLED_DIR "/login.conf", &st) != 0 && stat(INSTALLED_DIR "/frontend.conf", &st) != 0)
+		return false;
+	*group_r = st.st_gid;
+	return true;
+}
+
 void settings_view_install(struct setup *s)
 {
 	const char *path = INSTALLED_DIR "/" INSTALLED_SETTINGS_VIEW,
 		   *next = INSTALLED_DIR "/.setup/" INSTALLED_SETTINGS_VIEW;
 	struct bytes present = BYTES_NONE;
-	struct stat frontend;
+	struct stat st;
+	gid_t group;
 	char *text;
 
-	if (!s->starts_hosts || stat(INSTALLED_DIR "/frontend.conf", &frontend) != 0 || !site_settings_read(s, NULL))
+	if (!s->starts_hosts || !find_group_of_api(&group) || !site_settings_read(s, NULL))
 		return;
 	text = json_dumps(settings_view(s, false), JSON_COMPACT);
-	(void)setup_read(s, path, &present, NULL);
+	if (stat(path, &st) == 0 && st.st_gid == group)
+		(void)setup_read(s, path, &present, NULL);
 	if (!bytes_equal_str(present, text) && file_replace(next, bytes_of(text), 0600, NULL) &&
-	    chown(next, (uid_t)-1, frontend.st_gid) == 0 && chmod(next, 0640) == 0)
+	    chown(next, (uid_t)-1, group) == 0 && chmod(next, 0640) == 0)
 		(void)rename(next, path);
 	free(text);
 }

@@ -213,6 +213,20 @@ def test_a_frontend_without_ldap_bounces_nothing_beside_a_released_one(layout):
         wait_for_answers([new], "nobody@example.org", REFUSED)
 
 
+@pytest.mark.real_time
+@pytest.mark.older_layout
+@pytest.mark.skipif(not HAS_SLAPD, reason="slapd is not installed")
+@pytest.mark.known_fault("Beside a frontend of 0.5.0 whose LDAP nobody has used yet, a frontend without LDAP bounces the mail of its users.")
+def test_the_first_mail_for_ldap_does_not_bounce_beside_a_released_frontend():
+    slapd = Slapd(entries=[person("lena", mail="lena.berg@example.org")])
+    ldap = {"account_source": "ldap", "ldap_uri": slapd.url, "ldap_base": "dc=example"}
+    with contextlib.ExitStack() as undo:
+        undo.callback(slapd.stop)
+        m = undo.enter_context(Murder(limits=NAMES, loops=1))
+        add_released_frontend(m, {**NAMES, "loops": 1, **ldap})
+        assert answers(add_mx(m), "lena.berg@example.org")[:2] == DEFERRED[:2]
+
+
 def documented_scopes():
     rows = re.findall(r"(?m)^\| `([\w-]+)` \| ([MBFT ]+) \|(?:[^|]*\|){3} ([a-z, ]+) \|", read("docs/reference/configuration.md"))
     return {key: (used_by, scope) for key, used_by, scope in rows}

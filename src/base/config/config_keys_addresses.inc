@@ -113,4 +113,4 @@
 	{ "http_session_timeout_s", "F", CONFIG_NUMBER, "28800", 1, 2592000, NULL, KEY_RELOAD,
 	  "Seconds after which a login to the console or the account page ends" },
 	{ "mupdate_authzid", "T", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RELOAD | KEY_OF_DAEMON,
-	  "The administrator for whom commands act if they log in as one of proxyservers" },
+	  "The administrator's name for commands that log in as one of proxyservers" },

@@ -7,12 +7,13 @@ from unittest import mock
 
 import pytest
 
+import host_records
 import released
 from local import delivery_code
 from policy import ask_policy
 from probed_mta import look_up
 from project import read
-from roost import Murder, free_port, reload, roost, status, wait_for
+from roost import ROOST, Murder, free_port, reload, roost, status, wait_for
 from site_rules import read_keys, rules_of
 from slapd import HAS_SLAPD, Slapd, person
 from watched import get
@@ -213,10 +214,38 @@ def test_a_frontend_without_ldap_bounces_nothing_beside_a_released_one(layout):
         wait_for_answers([new], "nobody@example.org", REFUSED)
 
 
+def upgrade(front):
+    front.stop()
+    front.executable = ROOST
+    front.start()
+
+
 @pytest.mark.real_time
 @pytest.mark.older_layout
 @pytest.mark.skipif(not HAS_SLAPD, reason="slapd is not installed")
-@pytest.mark.known_fault("Beside a frontend of 0.5.0 whose LDAP nobody has used yet, a frontend without LDAP bounces the mail of its users.")
+def test_a_host_that_joins_beside_a_released_frontend_bounces_nothing():
+    """Nobody has used LDAP yet. A host that was only upgraded has its own edits, and answers as before."""
+    slapd = Slapd(entries=[person("lena", mail="lena.berg@example.org")])
+    ldap = {"account_source": "ldap", "ldap_uri": slapd.url, "ldap_base": "dc=example"}
+    with contextlib.ExitStack() as undo:
+        undo.callback(slapd.stop)
+        m = undo.enter_context(Murder(limits=NAMES, loops=1))
+        old = add_released_frontend(m, {**NAMES, "loops": 1, **ldap})
+        upgraded = add_released_frontend(m, {**NAMES, "loops": 1})
+        host_records.write_joined(m, [host_records.planned(number) for number in (1, 2, 3)])
+        upgrade(upgraded)
+        new = add_mx(m)
+        assert answers(new, "lena.berg@example.org")[:2] == DEFERRED[:2]
+        assert "defers" not in status(upgraded)["settings"]
+        del old.values["account_source"]
+        upgrade(old)
+        wait_for_answers([new], "nobody@example.org", REFUSED)
+
+
+@pytest.mark.real_time
+@pytest.mark.older_layout
+@pytest.mark.skipif(not HAS_SLAPD, reason="slapd is not installed")
+@pytest.mark.known_fault("Without setup, beside a frontend of 0.5.0 whose LDAP nobody has used yet, a frontend without LDAP bounces its users' mail.")
 def test_the_first_mail_for_ldap_does_not_bounce_beside_a_released_frontend():
     slapd = Slapd(entries=[person("lena", mail="lena.berg@example.org")])
     ldap = {"account_source": "ldap", "ldap_uri": slapd.url, "ldap_base": "dc=example"}

@@ -13,6 +13,7 @@
 
 #define LOOKUP_FIELD "lookup"
 #define SOURCE_IN_USE_FIELD "source_in_use"
+#define NEWCOMER_FIELD "newcomer" /* the frontend has never run a release without these rules */
 /* A frontend that is down still counts for this long. It may be the only one that knows the users. */
 #define LOOKUP_ABSENCE_MS (3600 * 1000)
 
@@ -58,6 +59,8 @@ static bool is_source_in_use(struct registry_txn *t, const struct config *config
 
 void lookup_rules_write(struct registry_txn *t, json_t *record, const struct config *config)
 {
+	if (json_object_size(record) == 0)
+		registry_set_flag(record, NEWCOMER_FIELD, true);
 	registry_set_flag(record, SOURCE_IN_USE_FIELD, is_source_in_use(t, config));
 	(void)json_object_set_new(record, LOOKUP_FIELD, lookup_rules_of(config));
 }
@@ -152,6 +155,15 @@ static const char *first_lookup_difference(const struct lookup_comparison *c, co
 	return NULL;
 }
 
+/* A host that joins a site before its upgrade is complete inherits no edits, and nobody may have used the others'
+ * source yet. Deferring costs little there, because the sender tries another host. */
+static bool has_joined_site(const struct lookup_comparison *c, const json_t *record)
+{
+	if (record != NULL && !json_get_flag(record, NEWCOMER_FIELD))
+		return false;
+	return registry_peek(c->txn, SITE_RECORDS, BYTES_LIT(SITE_HOSTS_RECORD)) != NULL;
+}
+
 /* Frontends up to 0.5.0 publish no rules. Accounts from LDAP or SQL show that they may have a source which this one
  * lacks. Only the login process may read those bindings, so its frontend assumes the worse until it has published. */
 static bool may_lack_released_source(const struct lookup_comparison *c)
@@ -161,9 +173,11 @@ static bool may_lack_released_source(const struct lookup_comparison *c)
 
 	if (c->subject != LOOKUP_OF_USERS || json_object_get(c->own, "account_source") != NULL)
 		return false;
+	record = own_naming_record(config, c->txn);
+	if (has_joined_site(c, record))
+		return true;
 	if (!has_login_process(config))
 		return is_source_in_use(c->txn, config);
-	record = own_naming_record(config, c->txn);
 	return record == NULL || json_get_flag(record, SOURCE_IN_USE_FIELD);
 }
 

@@ -234,14 +234,15 @@ static void continue_admission(struct admission *a)
 	}
 }
 
-/* The service's refusal supplies the protocol's form of a temporary error. */
+/* The service's refusal supplies the protocol's form of a temporary error, which ends at its first small letter. */
 static void refuse_unlisted_address(struct admission *a)
 {
 	struct conn *c = a->conn;
-	const struct bytes form = bytes_of(a->terms.tls == NULL ? a->terms.refusal : NULL);
-	const size_t start = bytes_search(form, BYTES_LIT("too many"));
+	const char *refusal = a->terms.tls == NULL && a->terms.refusal != NULL ? a->terms.refusal : "";
+	const struct bytes form = bytes_of(refusal);
+	const size_t start = strcspn(refusal, "abcdefghijklmnopqrstuvwxyz");
 
-	if (start < form.n) {
+	if (start < form.n && !bytes_starts(form, BYTES_LIT("HTTP/"))) {
 		char *text = must_printf("%.*s%.*s is not in privileged_networks%s\r\n",
 		                         BYTES_FMT(bytes_sub(form, 0, start)),
 		                         BYTES_FMT(net_address_host(bytes_of(c->peer))),

@@ -12,6 +12,7 @@ unit_tests = {
   'kv_verify': ['kv'],
   'launcher': ['sandbox'],
   'listener': ['net'],
+  'loop_steps': ['net'],
   'loop_watch': ['net'],
   'net': ['net'],
   'objects': ['objects'],

@@ -19,6 +19,7 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "cpu_time.h"
 #include "deflater.h"
 #include "liveness.h"
 #include "loop_memory.h"
@@ -27,6 +28,7 @@
 #include "thread.h"
 
 #define POOL_THREAD_NAME "work-pool"
+#define OTHER_WORK_PER_STEP_TIME 2 /* so steps get a third of a long turn */
 
 struct post {
 	loop_fn *fn;
@@ -55,6 +57,8 @@ struct loop {
 	char name[16];
 	size_t holds;
 	struct fair_queue steps;
+	uint64_t steps_left_cpu_ns; /* the thread's processor time when the last turn left steps waiting; 0: it left
+	                               none */
 	struct list dirty;
 	struct list kicked;
 	struct list expired;   /* timers that wait for the next poll */
@@ -217,9 +221,22 @@ void loop_step_cancel(struct loop_step *step)
 		fair_queue_remove(&step->loop->steps, &step->item);
 }
 
+/* The thread's processor time up to which this turn owes the steps; 0: it owes them only a slice. It is not the time of
+ * the clock, because short commands would then wait for long after a stall. */
+static uint64_t end_of_steps_share(const struct loop *l)
+{
+	uint64_t now_ns;
+
+	if (l->steps_left_cpu_ns == 0)
+		return 0;
+	now_ns = cpu_time_of_thread_ns();
+	return now_ns + (now_ns - l->steps_left_cpu_ns) / OTHER_WORK_PER_STEP_TIME;
+}
+
 static void run_steps(struct loop *l)
 {
-	const uint64_t began = clock_mono_ns(), until = began + loop_slice_ns();
+	const uint64_t began = clock_mono_ns(), slice_end = began + loop_slice_ns();
+	const uint64_t share_end = end_of_steps_share(l);
 	struct fair_item *item;
 
 	while ((item = fair_queue_take(&l->steps)) != NULL) {
@@ -227,10 +244,13 @@ static void run_steps(struct loop *l)
 
 		fair_queue_remove(&l->steps, item);
 		step->fn(step->arg);
-		if (clock_mono_ns() >= until)
+		if (clock_mono_ns() < slice_end)
+			continue;
+		if (share_end == 0 || cpu_time_of_thread_ns() >= share_end)
 			break;
 	}
 	loop_slice_spent(clock_mono_ns() - began);
+	l->steps_left_cpu_ns = fair_queue_is_ready(&l->steps) ? cpu_time_of_thread_ns() : 0;
 }
 
 static void fire_timers(struct loop *l)
@@ -272,6 +292,8 @@ static void on_prepare(uv_prepare_t *prepare)
 
 	if (fair_queue_is_ready(&l->steps))
 		run_steps(l);
+	else
+		l->steps_left_cpu_ns = 0; /* they may have been cancelled */
 	list_init(&now);
 	while ((m = list_shift(&l->kicked)) != NULL)
 		list_push(&now, m);

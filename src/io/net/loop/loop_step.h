@@ -1,5 +1,6 @@
 /* loop_step.h - long work on an event loop, in steps. Between two polls for input a loop runs steps for about one
- * slice, and users take turns, so the delay for other clients does not grow with the number of long commands. On the
+ * slice, and users take turns, so the delay for other clients does not grow with the number of long commands. While
+ * steps are left over, they get a third of each turn if that is more, so that a busy loop does not starve them. On the
  * loop's thread. */
 #ifndef ROOST_NET_LOOP_STEP_H
 #define ROOST_NET_LOOP_STEP_H

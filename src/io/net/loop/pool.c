@@ -2,9 +2,10 @@
 #include "pool.h"
 
 #include <stdlib.h>
-#include <time.h>
 
 #include "alloc.h"
+#include "completion.h"
+#include "cpu_time.h"
 #include "fair_load.h"
 #include "loop_private.h"
 #include "resources.h"
@@ -17,13 +18,20 @@
 #define TASKS_PER_USER 16
 #define BACKGROUND_TASKS_PER_KIND 32
 
+/* Each thread waits alone. A signal to a shared condition variable can block until a thread that was woken earlier has
+ * run, which would make an event loop wait for a thread of low priority. */
+struct idle_thread {
+	struct idle_thread *next;
+	struct completion woken;
+};
+
 /* LOCK guards the rest, and each job's ITEM and IS_QUEUED. */
 struct pool {
 	const char *thread_name;
 	size_t threads_per_user; /* 0: it depends on the number of cores */
 	bool is_bulk, is_greedy;
 	pthread_mutex_t lock;
-	pthread_cond_t job_ready;
+	struct idle_thread *idle; /* on their own stacks */
 	struct fair_queue jobs;
 	size_t thread_count, queued_count;
 };
@@ -38,7 +46,7 @@ struct pool_job {
 	bool is_queued, is_measured;
 };
 
-#define POOL_INIT(name) .thread_name = (name), .lock = PTHREAD_MUTEX_INITIALIZER, .job_ready = PTHREAD_COND_INITIALIZER
+#define POOL_INIT(name) .thread_name = (name), .lock = PTHREAD_MUTEX_INITIALIZER
 
 static struct pool work_pool = { POOL_INIT("user-pool"), .is_bulk = true };
 static struct pool read_pool = { POOL_INIT("read-pool"), .threads_per_user = READS_PER_USER };
@@ -64,35 +72,56 @@ static void finish_job(void *arg)
 	free(job);
 }
 
-static uint64_t own_processor_ns(void)
-{
-	struct timespec used = { 0 };
-
-	(void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
-	return (uint64_t)used.tv_sec * 1000000000u + (uint64_t)used.tv_nsec;
-}
-
 static void call_job(void *arg)
 {
 	const struct pool_job *job = arg;
-	const uint64_t before_ns = job->is_measured ? own_processor_ns() : 0;
+	const uint64_t before_ns = job->is_measured ? cpu_time_of_thread_ns() : 0;
 
 	job->fn(job->arg);
 	if (job->is_measured)
-		fair_load_note_cost(fair_domain_of(job->key), own_processor_ns() - before_ns);
+		fair_load_note_cost(fair_domain_of(job->key), cpu_time_of_thread_ns() - before_ns);
+}
+
+/* With the lock. The caller passes the result, which may be NULL, to wake_thread(). */
+static struct idle_thread *take_thread_for_job(struct pool *p)
+{
+	struct idle_thread *t = p->idle;
+
+	if (t == NULL || !fair_queue_is_ready(&p->jobs))
+		return NULL;
+	p->idle = t->next;
+	return t;
+}
+
+static void wake_thread(struct idle_thread *t)
+{
+	if (t != NULL)
+		completion_signal(&t->woken);
+}
+
+/* With the lock, which is released meanwhile. */
+static void wait_for_job(struct pool *p, struct idle_thread *self)
+{
+	completion_init(&self->woken);
+	self->next = p->idle;
+	p->idle = self;
+	(void)pthread_mutex_unlock(&p->lock);
+	completion_wait(&self->woken);
+	(void)pthread_mutex_lock(&p->lock);
 }
 
 /* With the lock, which is released meanwhile. */
 static void run_job(struct pool_job *job)
 {
 	struct pool *p = job->pool;
+	struct idle_thread *helper;
 
 	job->is_queued = false;
 	p->queued_count--;
 	/* The end of one job can bring several domains within their limits. */
-	if (p->jobs.domains.n > 1 && fair_queue_is_ready(&p->jobs))
-		(void)pthread_cond_signal(&p->job_ready);
+	helper = p->jobs.domains.n > 1 ? take_thread_for_job(p) : NULL;
 	(void)pthread_mutex_unlock(&p->lock);
+	wake_thread(helper);
 	call_job(job);
 	(void)pthread_mutex_lock(&p->lock);
 	fair_queue_remove(&p->jobs, &job->item);
@@ -104,6 +133,7 @@ static void run_job(struct pool_job *job)
 static void *pool_main(void *arg)
 {
 	struct pool *p = arg;
+	struct idle_thread self;
 
 	if (p->is_bulk || p->is_greedy)
 		thread_set_priority(p->is_greedy ? THREAD_GREEDY : THREAD_BULK);
@@ -114,7 +144,7 @@ static void *pool_main(void *arg)
 		if (item != NULL)
 			run_job(LIST_OBJECT(item, struct pool_job, item));
 		else
-			(void)pthread_cond_wait(&p->job_ready, &p->lock);
+			wait_for_job(p, &self);
 	}
 	return NULL;
 }
@@ -181,7 +211,8 @@ static void unqueue_job(struct pool_job *job)
 static bool queue_job(struct pool_job *job)
 {
 	struct pool *p = job->pool;
-	bool has_threads, is_ready;
+	struct idle_thread *worker;
+	bool has_threads;
 
 	(void)pthread_mutex_lock(&p->lock);
 	if (p->jobs.max_active == 0)
@@ -193,10 +224,9 @@ static bool queue_job(struct pool_job *job)
 	has_threads = p->thread_count > 0;
 	if (!has_threads)
 		unqueue_job(job);
-	is_ready = fair_queue_is_ready(&p->jobs);
+	worker = take_thread_for_job(p);
 	(void)pthread_mutex_unlock(&p->lock);
-	if (is_ready)
-		(void)pthread_cond_signal(&p->job_ready);
+	wake_thread(worker);
 	return has_threads;
 }
 

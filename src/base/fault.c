@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "cause.h"
 
 static void clean(char *s)
 {
@@ -27,6 +28,7 @@ bool fault_set(struct fault *f, enum fault_kind kind, const char *fmt, ...)
 		return false;
 	f->kind = kind;
 	f->code = 0;
+	f->cause = 0;
 	va_start(ap, fmt);
 	(void)vsnprintf(f->what, sizeof(f->what), fmt, ap);
 	va_end(ap);
@@ -70,6 +72,8 @@ bool fault_errno(struct fault *f, enum fault_kind kind, int err, const char *fmt
 	(void)vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
 	(void)fault_set(f, kind, "%s: %s", text, strerror_r(err, reason, sizeof(reason)));
+	if (err == ENOSPC || err == EDQUOT)
+		f->cause = CAUSE_DISK_FULL;
 	if (kind == FAULT_OPERATOR)
 		add_errno_cure(f, err);
 	return false;
@@ -89,6 +93,7 @@ bool fault_context(struct fault *f, const char *fmt, ...)
 	old = *f;
 	(void)fault_set(f, old.kind, "%s: %s", text, old.what);
 	f->code = old.code;
+	f->cause = old.cause;
 	return false;
 }
 

@@ -24,7 +24,8 @@ enum fault_kind {
 
 struct fault {
 	enum fault_kind kind;
-	int code; /* 0, or a cause that the failed function's header defines, so that no caller has to search WHAT */
+	int code;  /* 0, or a value that the failed function's header defines, so that no caller has to search WHAT */
+	int cause; /* an enum cause of cause.h, which other daemons know by name; 0 if there is none */
 	char what[FAULT_WHAT_MAX]; /* one line without a line end: what is wrong, where, and what to do; cut if longer
 	                            */
 };
@@ -36,7 +37,7 @@ bool fault_set(struct fault *f, enum fault_kind kind, const char *fmt, ...) __at
  * is forbidden, and for a disk that is full or read-only. */
 bool fault_errno(struct fault *f, enum fault_kind kind, int err, const char *fmt, ...)
 	__attribute__((format(printf, 4, 5)));
-/* Put the text and ": " in front of what is there, and keep the code. Returns false always. */
+/* Put the text and ": " in front of what is there, and keep the code and the cause. Returns false always. */
 bool fault_context(struct fault *f, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
 #define FAULT_LIST_MAX 500

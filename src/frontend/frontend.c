@@ -121,7 +121,6 @@ static void open_shards(struct frontend *fe)
 		fe->shards[i].loop = fe->loops.at[i];
 		list_init(&fe->shards[i].sessions);
 		list_init(&fe->shards[i].disabled);
-		list_init(&fe->shards[i].lmtp_idle);
 		list_init(&fe->shards[i].own_idle);
 		list_init(&fe->shards[i].call_lanes);
 		list_init(&fe->shards[i].links);

@@ -28,6 +28,13 @@ static void on_master_doubted(void *arg, struct bytes server)
 	outcomes_doubt(fe->outcomes, server);
 }
 
+static void on_master_complaint(void *arg, const struct complaint *c)
+{
+	struct frontend *fe = arg;
+
+	outcomes_note_complaint(fe->outcomes, c);
+}
+
 static void end_sessions_of_name(struct fe_shard *shard, const char *user)
 {
 	LIST_EACH(m, &shard->sessions)
@@ -80,6 +87,7 @@ static void on_interim_serving(void *arg)
 
 static const struct locations_events list_events = { .changed = on_server_changed,
 	                                             .doubted = on_master_doubted,
+	                                             .complained = on_master_complaint,
 	                                             .gone = on_server_gone,
 	                                             .whole = on_list_whole,
 	                                             .serving = on_interim_serving,

@@ -6,6 +6,7 @@
 #include "json.h"
 #include "login_monitor.h"
 #include "metric.h"
+#include "net_interfaces.h"
 #include "on_demand.h"
 #include "outcomes.h"
 #include "registry_link.h"
@@ -44,6 +45,10 @@ void frontend_conditions(void *arg, struct readiness *r)
 	if (role_is_separated(fe->role))
 		readiness_require(r, GATE_READY | GATE_TAKEOVER, "login", login_monitor_state() == LOGIN_PROCESS_READY,
 		                  "it is waiting for its login process");
+	if (role_is_separated(fe->role))
+		readiness_require(
+			r, GATE_READY, "login_accounts", !login_monitor_is_cut_off(),
+			"its login process lacks changes of the accounts, and does not reach the mupdate server");
 	readiness_require(r, GATE_READY, "backends", !outcomes_is_cut_off(fe->outcomes), "it reaches no backend");
 	/* The process that it replaces serves from complete copies, so an interim copy is not enough. */
 	readiness_require(r, GATE_TAKEOVER, "copies", !awaits_registry && locations_is_followed(fe->locations),
@@ -56,6 +61,32 @@ void frontend_probe(void *arg)
 
 	outcomes_refresh(fe->outcomes);
 	login_monitor_probe();
+}
+
+void frontend_begin_trial(void *arg, bool is_thorough)
+{
+	struct frontend *fe = arg;
+
+	FE_PARTS_EACH (part, fe, begin_trial)
+		part->begin_trial(fe, is_thorough);
+}
+
+/* keepalived moves all addresses together. */
+static void service_address_json(const struct config *c, struct buffer *to)
+{
+	struct ip_address address;
+	struct bytes first;
+	bool is_held;
+
+	if (!config_word(c, "service_address", 0, &first) || !ip_address_parse(first, &address))
+		return;
+	if (!net_interfaces_have(&address, &is_held))
+		return;
+	json_key(to, "service_address");
+	buffer_add_u8(to, '{');
+	json_key_string(to, "address", first);
+	json_key_bool(to, "held", is_held);
+	buffer_add_u8(to, '}');
 }
 
 void frontend_status_json(void *arg, struct buffer *to)
@@ -78,6 +109,7 @@ void frontend_status_json(void *arg, struct buffer *to)
 	locations_status_json(fe->locations, to);
 	json_key_u64(to, "waiting_deliveries", atomic_load(&fe->waiting_deliveries));
 	outcomes_json(fe->outcomes, to);
+	service_address_json(fe->config, to);
 	if (!role_is_separated(fe->role) && bytes_equal_str(bytes_of(config_path(fe->config)), INSTALLED_FRONTEND))
 		json_key_bool(to, "can_separate", true);
 	FE_PARTS_EACH (part, fe, status_json)

@@ -84,6 +84,8 @@ static void body_job_ended(struct client *c, void *arg)
 	} else if (j->result == BODY_ARCHIVED && j->reader->max_wasted_ms != 0 &&
 	           j->reader->wasted_ms >= j->reader->max_wasted_ms) {
 		j->result = BODY_UNAVAILABLE;
+		(void)fault_set(&j->why, FAULT_TRANSIENT, "the archive has failed too often during this command");
+		(void)fault_set_cause(&j->why, CAUSE_ARCHIVE);
 		j->reader->done(j->reader->arg);
 	} else if (j->result == BODY_ARCHIVED) {
 		j->waits_for_archive = true;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "cause_line.h"
 #include "clock.h"
 #include "crash.h"
 #include "mail_call.h"
@@ -86,9 +87,31 @@ bool client_will_resend(const struct client *c)
 
 bool client_charge(struct client *c, struct inflight_share *share, uint64_t n, struct mail_error *e)
 {
-	return (c->conn != NULL ? conn_charge(c->conn, share, n)
-	                        : inflight_set(&c->shard->server->inflight, share, n)) ||
-	       mail_fail(e, MAIL_LIMIT, "%s", share->refusal);
+	if (c->conn != NULL ? conn_charge(c->conn, share, n) : inflight_set(&c->shard->server->inflight, share, n))
+		return true;
+	(void)mail_fail(e, MAIL_LIMIT, "%s", share->refusal);
+	return fault_set_cause(&e->why, inflight_cause(share->refusal));
+}
+
+static bool can_report_cause(const struct client *c)
+{
+	if (!c->wants_causes || c->conn == NULL)
+		return false;
+	return c->class->is_in_reply == NULL || !c->class->is_in_reply(c);
+}
+
+void client_report_wait(struct client *c, enum cause cause)
+{
+	if (!can_report_cause(c))
+		return;
+	cause_line_send(c->conn, CAUSE_LINE_WAIT, cause);
+	conn_mark_boundary(c->conn);
+}
+
+void client_report_cause(struct client *c, enum cause cause)
+{
+	if (can_report_cause(c))
+		cause_line_send(c->conn, CAUSE_LINE_ERROR, cause);
 }
 
 struct submission *submission_new(struct client *c)
@@ -226,17 +249,23 @@ static void worked(void *arg)
 	free(w);
 }
 
+static const char *pool_share_of(const struct client *c)
+{
+	if (c->class->pool_share != NULL)
+		return c->class->pool_share(c);
+	return c->class->user != NULL ? c->class->user(c) : NULL;
+}
+
 static struct pool_job *start_job(struct client *c, enum pool_class class, loop_fn *fn, client_worked_fn *told,
                                   void *arg)
 {
 	struct client_working *w = must_alloc(sizeof(*w) + suspect_text_size(c));
-	const char *user = c->class->user != NULL ? c->class->user(c) : NULL;
 
 	*w = (struct client_working){ .shard = c->shard, .client = c->id, .fn = fn, .told = told, .arg = arg };
 	w->suspect = copy_suspect(c, w->suspect_text);
 	list_push(&c->jobs, &w->in_client);
 	c->waiting++;
-	w->job = pool_run(c->shard->loop, class, bytes_of(user), working, worked, w);
+	w->job = pool_run(c->shard->loop, class, bytes_of(pool_share_of(c)), working, worked, w);
 	return w->job;
 }
 
@@ -252,5 +281,6 @@ struct pool_job *client_read(struct client *c, loop_fn *fn, client_worked_fn *do
 
 struct pool_job *client_read_archive(struct client *c, loop_fn *fn, client_worked_fn *done, void *arg)
 {
+	client_report_wait(c, CAUSE_ARCHIVE);
 	return start_job(c, POOL_ARCHIVE, fn, done, arg);
 }

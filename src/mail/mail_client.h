@@ -34,8 +34,12 @@ struct client_class {
 	void (*committed)(struct client *c, const struct submission *s);
 	/* Whose mail it serves; NULL: nobody's, or an administrator's. NULL: it is never a single user's. */
 	const char *(*user)(const struct client *c);
+	/* The name whose share of the pools (pool.h) its jobs use. NULL: that of USER. */
+	const char *(*pool_share)(const struct client *c);
 	/* Whether a command is under way, for which an orderly stop waits. NULL: while client->waiting. */
 	bool (*is_busy)(const struct client *c);
+	/* Whether the output ends within a response. NULL: it never does while the session waits. */
+	bool (*is_in_reply)(const struct client *c);
 	bool is_pooled; /* peers keep idle connections for later, and lose nothing with them */
 	/* Set what it knows of id, user, via and began_ns. VIA is fixed text; the others are lent. May be NULL. */
 	void (*describe)(const struct client *c, struct intent_origin *o);
@@ -61,6 +65,7 @@ struct client {
 	bool is_awaited;        /* a stop waits for the command at hand; the session may clear it at its end */
 	bool is_leaving;        /* it is dismissed, for NOTICE, when the current command has ended */
 	enum notice notice;
+	bool wants_causes;  /* it is a frontend that has asked for them (cause_line.h) */
 	bool is_closing;    /* it sends no more replies, so changes that have not begun are dropped */
 	bool is_repeated;   /* the current command was sent before under its OPERATION, and had an effect */
 	bool has_operation; /* the intents of the command at hand have the next id, and each the next step */
@@ -86,6 +91,10 @@ void client_leave_after_command(struct client *c);
 bool client_will_resend(const struct client *c);
 /* Let SHARE hold N bytes in all of the memory budget (inflight.h). Error: LIMIT. */
 bool client_charge(struct client *c, struct inflight_share *share, uint64_t n, struct mail_error *e);
+/* The next line that C is sent is a temporary error with CAUSE. */
+void client_report_cause(struct client *c, enum cause cause);
+/* The request of C waits for CAUSE. With CAUSE_UNNAMED, its further wait counts against this member again. */
+void client_report_wait(struct client *c, enum cause cause);
 /* A frontend says whom it speaks for. */
 void client_set_peer(struct client *c, struct bytes address);
 /* Who C is and what it is doing, in A. */
@@ -148,7 +157,7 @@ void client_work(struct client *c, loop_fn *fn, client_worked_fn *told, void *ar
 /* The same for a job that mostly waits in body_read_local(). The result may be passed to pool_cancel() until DONE is
  * called. */
 struct pool_job *client_read(struct client *c, loop_fn *fn, client_worked_fn *done, void *arg);
-/* The same for a job that may wait for the archive, which no other job does. */
+/* The same for a job that may wait for the archive, which no other job does. A frontend is notified. */
 struct pool_job *client_read_archive(struct client *c, loop_fn *fn, client_worked_fn *done, void *arg);
 
 /* Have class->changed called after commits that touch MAILBOX; 0: no more. */

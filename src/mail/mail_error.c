@@ -4,6 +4,54 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+static enum cause cause_of_mail_code(enum mail_code code)
+{
+	switch (code) {
+	case MAIL_GROUPS_UNKNOWN:
+		return CAUSE_LOOKUP;
+	case MAIL_IN_USE:
+	case MAIL_ABORTED:
+		return CAUSE_CONFLICT;
+	case MAIL_NO_SPACE:
+		return CAUSE_DISK_FULL;
+	case MAIL_DAMAGED:
+		return CAUSE_DAMAGED;
+	case MAIL_INDEXING:
+		return CAUSE_NOT_READY;
+	case MAIL_STORE_FAILED:
+		return CAUSE_STORE_FAILED;
+	default:
+		return CAUSE_UNNAMED;
+	}
+}
+
+enum cause mail_error_cause(const struct mail_error *e)
+{
+	const enum cause cause = fault_cause(&e->why);
+
+	if (e->code == MAIL_OK)
+		return CAUSE_UNNAMED;
+	if (cause != CAUSE_UNNAMED)
+		return cause;
+	return e->code == MAIL_FAULT && e->why.kind == FAULT_OPERATOR ? CAUSE_STORE_FAILED : CAUSE_UNNAMED;
+}
+
+enum cause store_result_cause(enum store_result result)
+{
+	switch (result) {
+	case STORE_NO_SPACE:
+		return CAUSE_DISK_FULL;
+	case STORE_FEW_COPIES:
+		return CAUSE_FEW_COPIES;
+	case STORE_DAMAGED:
+		return CAUSE_DAMAGED;
+	case STORE_FAILED:
+		return CAUSE_STORE_FAILED;
+	default:
+		return CAUSE_UNNAMED;
+	}
+}
+
 bool mail_fail(struct mail_error *e, enum mail_code code, const char *fmt, ...)
 {
 	char text[FAULT_WHAT_MAX];
@@ -14,7 +62,14 @@ bool mail_fail(struct mail_error *e, enum mail_code code, const char *fmt, ...)
 	va_end(args);
 	e->code = code;
 	e->limit = (struct limit_hit){ 0 };
-	return fault_set(&e->why, FAULT_CLIENT, "%s", text);
+	(void)fault_set(&e->why, FAULT_CLIENT, "%s", text);
+	return fault_set_cause(&e->why, cause_of_mail_code(code));
+}
+
+bool mail_unavailable(struct mail_error *e, enum cause cause, const char *text)
+{
+	(void)mail_fail(e, MAIL_UNAVAILABLE, "%s", text);
+	return fault_set_cause(&e->why, cause);
 }
 
 bool mail_fail_with(struct mail_error *e, const struct fault *why)
@@ -70,7 +125,8 @@ bool mail_store_succeeded(enum store_result result, struct mail_error *e)
 	case STORE_FAILED:
 		break;
 	}
-	return mail_fail(e, MAIL_STORE_FAILED, "the mail store has a problem");
+	(void)mail_fail(e, MAIL_STORE_FAILED, "the mail store has a problem");
+	return fault_set_cause(&e->why, store_result_cause(result));
 }
 
 bool mail_outcome_is_unknown(enum store_result result, bool had_no_effect)

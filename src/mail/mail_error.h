@@ -2,6 +2,7 @@
 #ifndef ROOST_MAIL_MAIL_ERROR_H
 #define ROOST_MAIL_MAIL_ERROR_H
 
+#include "cause.h"
 #include "local_member.h"
 
 enum mail_code {
@@ -23,7 +24,7 @@ enum mail_code {
 	MAIL_NO_SPACE,
 	MAIL_DAMAGED,         /* a message is damaged, and could not be repaired */
 	MAIL_ABORTED,         /* a change of several messages could not be completed */
-	MAIL_UNAVAILABLE,     /* the directory or LDAP cannot be reached: try again */
+	MAIL_UNAVAILABLE,     /* why.cause names what is missing: try again */
 	MAIL_INDEXING,        /* the account or its ledger is not ready yet: try again */
 	MAIL_NOT_MASTER,      /* nothing was done: the request can be sent to the next master */
 	MAIL_OUTCOME_UNKNOWN, /* it may have taken effect, so the reply must claim neither success nor failure */
@@ -39,12 +40,19 @@ struct mail_error {
 	size_t at;              /* with MAIL_HAS_NUL: the index of the message */
 };
 
-/* These fill E and return false. */
+/* These fill E and return false. E gets the cause that its code implies, if any. */
 bool mail_fail(struct mail_error *e, enum mail_code code, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
+/* For MAIL_UNAVAILABLE. */
+bool mail_unavailable(struct mail_error *e, enum cause cause, const char *text);
 bool mail_fail_with(struct mail_error *e, const struct fault *why);
 bool mail_fail_limit(struct mail_error *e, const struct limit_hit *hit);
 bool mail_fail_expunged(struct mail_error *e);
 bool mail_fail_too_big(struct mail_error *e);
+
+/* The cause of E. A fault of the store without one has CAUSE_STORE_FAILED. */
+enum cause mail_error_cause(const struct mail_error *e);
+/* The cause of a RESULT that is a temporary error; otherwise CAUSE_UNNAMED. */
+enum cause store_result_cause(enum store_result result);
 
 /* These return true for success. Otherwise they fill E. */
 bool mail_store_succeeded(enum store_result result, struct mail_error *e);

@@ -44,8 +44,8 @@ static void update_ended(void *arg, const struct fault *why)
 	struct site_call *c = arg;
 
 	if (why != NULL && c->error.code == MAIL_OK && why->kind == FAULT_TRANSIENT)
-		(void)mail_fail(&c->error, MAIL_UNAVAILABLE,
-		                "the directory has not confirmed the change: try again later");
+		(void)mail_unavailable(&c->error, CAUSE_DIRECTORY,
+		                       "the directory has not confirmed the change: try again later");
 	else if (why != NULL && c->error.code == MAIL_OK)
 		(void)mail_fail_with(&c->error, why);
 	loop_post(c->call.loop, continue_call, c);
@@ -64,7 +64,7 @@ static void update_is_late(void *arg)
 {
 	struct site_call *c = arg;
 
-	(void)mail_fail(&c->call.result.error, MAIL_UNAVAILABLE, DIRECTORY_LATE_TEXT);
+	(void)mail_unavailable(&c->call.result.error, CAUSE_DIRECTORY, DIRECTORY_LATE_TEXT);
 	mail_call_abandon(&c->call);
 }
 

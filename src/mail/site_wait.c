@@ -25,8 +25,8 @@ static void check_site_wait(void *arg)
 			timer_start(w->timer, pause_ms < SITE_WAIT_MAX_PAUSE_MS ? pause_ms : SITE_WAIT_MAX_PAUSE_MS, 0);
 			return;
 		}
-		(void)mail_fail(&w->call.result.error, MAIL_UNAVAILABLE,
-		                "this server has not received the site's entries yet");
+		(void)mail_unavailable(&w->call.result.error, CAUSE_DIRECTORY,
+		                       "this server has not received the site's entries yet");
 	}
 	timer_free(&w->timer);
 	mail_call_end(&w->call);

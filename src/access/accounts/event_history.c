@@ -9,6 +9,7 @@
 #include "utc.h"
 
 #define US_PER_S 1000000
+#define QUEUE_HISTORY "queue/" /* and a frontend */
 
 /* A mailbox's name need not be valid UTF-8, and an event must never make its update fail. */
 static json_t *storable_text(const char *text)
@@ -35,6 +36,52 @@ void event_history_add(struct registry_txn *t, const char *name, const struct cl
 	                                      "subject", storable_text(e->subject), "text", storable_text(e->text)));
 	while (json_array_size(events) > HISTORY_MAX_EVENTS)
 		(void)json_array_remove(events, 0);
+}
+
+void event_history_add_takeover(struct registry_txn *t, const char *taker, const char *frontend, uint64_t count,
+                                uint64_t time_us)
+{
+	struct arena a = { 0 };
+	const char *name = arena_printf(&a, QUEUE_HISTORY "%s", frontend);
+	const char *text = arena_printf(&a, "%s has taken over %" PRIu64 " queued message%s from %s", taker, count,
+	                                count == 1 ? "" : "s",
+	                                strcmp(taker, frontend) == 0 ? "its former disk" : frontend);
+	const json_t *events;
+
+	event_history_add(t, name, &(struct cluster_event){ time_us, "queue_taken_over", false, "", frontend, text });
+	events = json_object_get(registry_edit(t, HISTORY_RECORDS, bytes_of(name)), "events");
+	registry_set_number(json_array_get(events, json_array_size(events) - 1), "count", count);
+	arena_fini(&a);
+}
+
+struct takeover_sums {
+	uint64_t after_us;
+	json_t *by_frontend;
+};
+
+static bool sum_takeovers(void *arg, struct bytes name, const json_t *record)
+{
+	const struct takeover_sums *sums = arg;
+	const struct bytes frontend = bytes_from(name, strlen(QUEUE_HISTORY));
+	const json_t *events = json_object_get(record, "events");
+	uint64_t sum = 0;
+
+	for (size_t i = 0; i < json_array_size(events); i++) {
+		if (json_get_number(json_array_get(events, i), "time_us") > sums->after_us)
+			sum += json_get_number(json_array_get(events, i), "count");
+	}
+	if (sum > 0)
+		(void)json_object_setn_new(sums->by_frontend, (const char *)frontend.p, frontend.n,
+		                           json_integer((json_int_t)sum));
+	return true;
+}
+
+json_t *event_history_takeovers(struct registry_txn *t, uint64_t after_us)
+{
+	struct takeover_sums sums = { after_us, json_object() };
+
+	registry_list(t, HISTORY_RECORDS, BYTES_LIT(QUEUE_HISTORY), BYTES_NONE, sum_takeovers, &sums);
+	return sums.by_frontend;
 }
 
 size_t event_history_count(const json_t *record, uint64_t after_us)

@@ -19,6 +19,11 @@ struct cluster_event {
 
 /* Append E to the record NAME, and drop its oldest event if it is full. Only in an update. */
 void event_history_add(struct registry_txn *t, const char *name, const struct cluster_event *e);
+/* Record that the host of the frontend TAKER has taken over COUNT messages from the queue of FRONTEND. */
+void event_history_add_takeover(struct registry_txn *t, const char *taker, const char *frontend, uint64_t count,
+                                uint64_t time_us);
+/* The sums of these counts after the time AFTER_US, as an object by FRONTEND. The caller owns it. */
+json_t *event_history_takeovers(struct registry_txn *t, uint64_t after_us);
 /* The number of RECORD's events after the time AFTER_US. RECORD may be NULL. */
 size_t event_history_count(const json_t *record, uint64_t after_us);
 

@@ -9,6 +9,8 @@
 /* It has the message of PLAIN, with a ticket as the password. Backends accept it from frontends, and never offer it. */
 #define SASL_TICKET "X-ROOST-TICKET"
 
+#define SASL_MALFORMED 1 /* fault.code with SASL_FAIL: the response cannot be parsed */
+
 enum sasl_result {
 	SASL_MORE, /* send the output, give the peer's answer to the next step */
 	SASL_OK, /* it is over and right; output may still have to be sent (a server's last words, client's last answer)

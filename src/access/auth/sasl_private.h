@@ -40,4 +40,7 @@ void sasl_set_names(struct sasl_server *s, struct bytes name, struct bytes authz
 /* SECRET is kept and asked about. */
 enum sasl_result sasl_ask(struct sasl_server *s, enum sasl_question_kind kind, struct bytes secret);
 
+/* Fill WHY, with the code SASL_MALFORMED. Returns SASL_FAIL. */
+enum sasl_result sasl_malformed(struct fault *why);
+
 #endif

@@ -108,7 +108,7 @@ static enum sasl_result first(struct sasl_server *s, struct bytes in, struct buf
 	buffer_fini(&name);
 	buffer_fini(&as);
 	if (!ok)
-		return fail(why, "a malformed response");
+		return sasl_malformed(why);
 	if (getrandom(ours, sizeof(ours), 0) != sizeof(ours))
 		abort();
 	x = s->scram = must_calloc(1, sizeof(*x));
@@ -191,7 +191,7 @@ static enum sasl_result final(struct sasl_server *s, struct bytes in, struct buf
 
 	if (proof_at == in.n || has_mandatory_extension(in) || !bytes_starts(nonce, BYTES_LIT("r=")) ||
 	    !bytes_equal(bytes_from(nonce, 2), buffer_bytes(&x->nonce)))
-		return fail(why, "a malformed response");
+		return sasl_malformed(why);
 	if (!is_bound(x, binding))
 		return fail(why, "channel binding: not that of this connection");
 	buffer_add(&x->message, bytes_sub(in, 0, proof_at));

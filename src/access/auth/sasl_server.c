@@ -70,9 +70,11 @@ static enum sasl_result take_password(struct sasl_server *s, struct bytes passwo
 	return SASL_FAIL;
 }
 
-static enum sasl_result malformed(struct fault *why)
+enum sasl_result sasl_malformed(struct fault *why)
 {
 	(void)fault_set(why, FAULT_CLIENT, "a malformed response");
+	if (why != NULL)
+		why->code = SASL_MALFORMED;
 	return SASL_FAIL;
 }
 
@@ -89,7 +91,7 @@ static enum sasl_result plain_step(struct sasl_server *s, bool has_response, str
 		return SASL_MORE;
 	if (name.n == rest.n || !sasl_name_is_fine(name) || (authzid.n > 0 && !sasl_name_is_fine(authzid)) ||
 	    bytes_find(password, '\0') < password.n)
-		return malformed(why);
+		return sasl_malformed(why);
 	sasl_set_names(s, name, authzid);
 	return take_password(s, password, why);
 }
@@ -102,9 +104,9 @@ static enum sasl_result login_step(struct sasl_server *s, bool has_response, str
 		return SASL_MORE;
 	}
 	if (s->authcid != NULL)
-		return bytes_find(response, '\0') < response.n ? malformed(why) : take_password(s, response, why);
+		return bytes_find(response, '\0') < response.n ? sasl_malformed(why) : take_password(s, response, why);
 	if (!sasl_name_is_fine(response))
-		return malformed(why);
+		return sasl_malformed(why);
 	sasl_set_names(s, response, BYTES_NONE);
 	buffer_add_str(out, "Password:");
 	return SASL_MORE;
@@ -118,7 +120,7 @@ static enum sasl_result external_step(struct sasl_server *s, bool has_response, 
 	if (!has_response)
 		return SASL_MORE;
 	if (response.n > 0 && !sasl_name_is_fine(response))
-		return malformed(why);
+		return sasl_malformed(why);
 	sasl_set_names(s, s->o.certificate, response);
 	return SASL_OK;
 }

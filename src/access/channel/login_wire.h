@@ -49,6 +49,7 @@ enum login_wire_flag {
 	WIRE_IS_CONSOLE = 1 << 7,
 	WIRE_IS_SPENT = 1 << 8,
 	WIRE_SUITS_JMAP = 1 << 9,
+	WIRE_LACKS_POSITION = 1 << 10, /* in the answer to a ping: logins fail until it reaches the directory */
 };
 
 enum login_tls_fact { TLS_FACT_EXPORTER, TLS_FACT_END_POINT, TLS_FACT_UNIQUE, TLS_FACT_CERTIFIED_NAME, TLS_FACTS };
@@ -57,8 +58,8 @@ enum login_tls_fact { TLS_FACT_EXPORTER, TLS_FACT_END_POINT, TLS_FACT_UNIQUE, TL
 struct login_message {
 	uint64_t kind, id, code, flags, count, connection, given, given_name;
 	struct bytes service, peer, name, user, account, ticket, detail, data, tls[TLS_FACTS];
-	/* The frontend's registry_required_position(), in an attempt or a WIRE_HTTP. It follows the texts, and is
-	 * omitted if it is 0. */
+	/* The frontend's registry_required_position(), in an attempt, a ping or a WIRE_HTTP. It follows the texts,
+	 * and is omitted if it is 0. */
 	uint64_t position;
 };
 

@@ -295,8 +295,8 @@ static enum login_result handle(struct login *l, enum sasl_result result, struct
 		return ask(l);
 	case SASL_FAIL:
 		return login_refuse(l,
-		                    strstr(why->what, "malformed") != NULL || login_uses_token(l) ? REASON_MALFORMED
-		                                                                                  : REASON_CREDENTIALS,
+		                    why->code == SASL_MALFORMED || login_uses_token(l) ? REASON_MALFORMED
+		                                                                       : REASON_CREDENTIALS,
 		                    why);
 	case SASL_OK:
 		if (out->n > 0 && !l->class->has_success_data)

@@ -12,10 +12,11 @@
 #define ROOST_LOGIN_LOGIN_H
 
 #include "buffer.h"
+#include "cause.h"
 #include "conn.h"
-#include "login_throttle.h"
 #include "login_service.h"
 #include "login_stay.h"
+#include "login_throttle.h"
 #include "on_demand.h"
 
 /* Longest line of an exchange, bytes. */
@@ -139,6 +140,7 @@ struct login {
 	uint64_t what;             /* stands for what is tried */
 	bool is_counted;           /* it has failed already */
 	unsigned failures;         /* on this connection */
+	enum cause cause;          /* of the last LOGIN_UNAVAILABLE or LOGIN_TOO_MANY */
 	bool is_spent;
 	bool is_guess, is_counted_guess;
 	bool has_passed_ceiling, counts_for_ceiling; /* login_guess.c */

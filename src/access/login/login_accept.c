@@ -204,7 +204,7 @@ static bool admit_identity(struct login *l, struct bytes authcid, struct bytes a
 	if (login_permit_is_current(l, why) && login_cluster_admit(l, authcid, authzid, why))
 		return true;
 	identity_fini(id);
-	return false;
+	return why->kind == FAULT_TRANSIENT ? fault_set_cause(why, CAUSE_DIRECTORY) : false;
 }
 
 static void note_accepted_login(struct login *l)
@@ -248,6 +248,7 @@ enum login_result login_begin_session(struct login *l)
 		return let_in(l);
 	if (!login_limits_accept(l)) {
 		identity_fini(id);
+		l->cause = CAUSE_USER_LIMIT;
 		login_end_attempt(l);
 		return LOGIN_TOO_MANY;
 	}

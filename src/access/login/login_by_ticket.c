@@ -80,7 +80,10 @@ enum check_result login_check_ticket(struct login *l, const struct sasl_question
 		                         .withholds_role = permit_withholds_role(p),
 		                         .only_creates_inbox = only_creates_inbox };
 	free(p);
-	return l->proof.is_ticket ? CHECK_RIGHT : CHECK_UNAVAILABLE;
+	if (l->proof.is_ticket)
+		return CHECK_RIGHT;
+	(void)fault_set_cause(why, CAUSE_TICKET);
+	return CHECK_UNAVAILABLE;
 }
 
 bool login_admit_frontend(const struct login *l, struct bytes authcid, struct bytes authzid, struct fault *why)

@@ -59,6 +59,7 @@ static enum canonical_result keep_waiting(const struct login_service *s, uint64_
 	if (waited_ms < config_number(s->config, "ldap_timeout") * 1000 + s->timeout_ms)
 		return CANONICAL_WAITS;
 	(void)fault_set(why, FAULT_TRANSIENT, "cannot look the name up in LDAP: no answer in time");
+	(void)fault_set_cause(why, CAUSE_LOOKUP);
 	return CANONICAL_UNAVAILABLE;
 }
 
@@ -84,6 +85,7 @@ static enum canonical_result look_name_up(const struct login_service *s, struct 
 		return keep_waiting(s, waited_ms, why);
 	case GROUPS_NAME_UNAVAILABLE:
 		(void)fault_context(why, "cannot look the name up in LDAP");
+		(void)fault_set_cause(why, CAUSE_LOOKUP);
 		return CANONICAL_UNAVAILABLE;
 	case GROUPS_NAME_FOUND:
 		if (check_found_name(s, buffer_bytes(name_r), why))

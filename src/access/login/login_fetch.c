@@ -91,6 +91,7 @@ enum canonical_result login_fetch_users(struct login *l, struct bytes authcid, s
 		break;
 	}
 	(void)fault_set(why, FAULT_TRANSIENT, ON_DEMAND_LATE_TEXT);
+	(void)fault_set_cause(why, CAUSE_DIRECTORY);
 	return CANONICAL_UNAVAILABLE;
 }
 

@@ -149,6 +149,7 @@ enum login_result login_turn_away(struct login *l, const char *limit)
 		audit_refusal(l,
 		              "not checked, because of too many wrong passwords from this address or for this account");
 	l->is_spent = true;
+	l->cause = CAUSE_USER_LIMIT;
 	login_end_attempt(l);
 	return LOGIN_UNAVAILABLE;
 }
@@ -156,6 +157,7 @@ enum login_result login_turn_away(struct login *l, const char *limit)
 enum login_result login_unavailable(struct login *l, const struct fault *why)
 {
 	atomic_fetch_add(&l->service->unavailable, 1);
+	l->cause = fault_cause(why);
 	login_outcome_note(l, why->what);
 	log_event(LOG_WARNING, "login.check.unavailable", LOG_STR("protocol", l->class->protocol),
 	          LOG_U64("conn", login_conn_id(l)), LOG_BYTES("user", said_name(l)),

@@ -52,6 +52,8 @@ enum check_result login_source_check(struct login *l, const struct sasl_question
 	result = sources_check_password(asker, q->name, q->secret, &answer, why);
 	if (result == SOURCE_FOUND)
 		l->external->user = answer.user;
+	if (result == SOURCE_UNAVAILABLE)
+		(void)fault_set_cause(why, CAUSE_LOOKUP);
 	return results[result];
 }
 
@@ -67,6 +69,7 @@ static enum canonical_result find_proven_user(struct login *l, struct bytes name
 		l->phase = LOGIN_LOOKING_UP;
 		return CANONICAL_WAITS;
 	case SOURCE_UNAVAILABLE:
+		(void)fault_set_cause(why, CAUSE_LOOKUP);
 		return CANONICAL_UNAVAILABLE;
 	case SOURCE_REFUSED:
 		return CANONICAL_REFUSED;

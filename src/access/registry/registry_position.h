@@ -29,6 +29,8 @@ uint64_t registry_required_position(void);
 /* Whether the copy lacks changes up to POSITION that the directory may have, however long it has been disconnected.
  * SINCE_MS is the start of the wait, or 0 before it. */
 bool registry_lacks_position(uint64_t position, uint64_t since_ms);
+/* Whether the copy lacks changes up to POSITION, and does not follow the directory. */
+bool registry_cannot_reach_position(uint64_t position);
 /* In the login process: end the current waits for positions, because the frontend no longer requires one. */
 void registry_waive_positions(void);
 

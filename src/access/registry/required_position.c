@@ -19,6 +19,11 @@ void registry_waive_positions(void)
 	atomic_store(&positions_waived_ms, clock_mono_ms());
 }
 
+bool registry_cannot_reach_position(uint64_t position)
+{
+	return position > registry_reached_position() && !registry_is_current();
+}
+
 bool registry_lacks_position(uint64_t position, uint64_t since_ms)
 {
 	if (position <= registry_reached_position() || (since_ms != 0 && since_ms < atomic_load(&positions_waived_ms)))

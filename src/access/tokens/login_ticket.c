@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base64.h"
+#include "cause.h"
 #include "clock.h"
 #include "cursor.h"
 #include "keyring.h"
@@ -164,9 +165,10 @@ static bool open_ticket(const struct config *c, struct bytes ticket, struct open
 	}
 	buffer_fini(&content);
 	buffer_fini(&sealed);
-	if (t->permit == NULL)
-		(void)fault_set(why, FAULT_CLIENT, "the ticket is missing, altered, or made with another ticket_key");
-	return t->permit != NULL;
+	if (t->permit != NULL)
+		return true;
+	(void)fault_set(why, FAULT_CLIENT, "the ticket is missing, altered, or made with another ticket_key");
+	return fault_set_cause(why, CAUSE_TICKET);
 }
 
 static bool check_ticket_age(const struct opened_ticket *t, uint64_t grace_s, struct fault *why)
@@ -175,8 +177,10 @@ static bool check_ticket_age(const struct opened_ticket *t, uint64_t grace_s, st
 	const int64_t age_s = now_ms != 0 ? (int64_t)(now_ms - t->issued.ms) / 1000
 	                                  : clock_wall_s() - (int64_t)t->issued_s;
 
-	return (uint64_t)llabs(age_s) <= t->lifetime_s + grace_s ||
-	       fault_set(why, FAULT_CLIENT, "the ticket has expired%s", now_ms != 0 ? "" : ", or the clocks differ");
+	if ((uint64_t)llabs(age_s) <= t->lifetime_s + grace_s)
+		return true;
+	(void)fault_set(why, FAULT_CLIENT, "the ticket has expired%s", now_ms != 0 ? "" : ", or the clocks differ");
+	return fault_set_cause(why, CAUSE_TICKET);
 }
 
 static struct permit_verdict judge_ticket(const struct config *c, struct users *users, struct permit *p)

@@ -197,12 +197,14 @@ struct permit *permit_issue(const struct permit_context *c, const struct permit 
 
 /* ---- judging ---- */
 
+const char permit_disabled_reason[] = "the account is disabled";
+
 /* Whether the owner of A may log in now. The frontends ask LDAP or SQL themselves about all but subscriptions. */
 static struct permit_verdict judge_standing(const struct permit_context *c, const struct permit *p,
                                             const struct account *a)
 {
 	if (json_get_flag(a->record, "disabled"))
-		return revoked_because(PERMIT_DISABLED_TEXT);
+		return revoked_because(permit_disabled_reason);
 	if (!account_check_enabled(a, NULL))
 		return (struct permit_verdict){ PERMIT_PAUSED, "the account's logins are suspended" };
 	if (p->form == PERMIT_SUBSCRIPTION && json_get_flag(a->record, "source_disabled") &&
@@ -223,7 +225,7 @@ static struct permit_verdict judge_history(const struct permit_context *c, const
 	    !(account_by_name(c->registry, c->config, bytes_of(party->name), &named) && strcmp(named.id, a->id) == 0))
 		return revoked_because("the account was renamed");
 	if (p->form != PERMIT_FEED && mark_for_permit(p, a) > party->mark)
-		return revoked_because(json_get_flag(a->record, "disabled") ? PERMIT_DISABLED_TEXT
+		return revoked_because(json_get_flag(a->record, "disabled") ? permit_disabled_reason
 		                                                            : "the account's access was ended");
 	return still_valid;
 }

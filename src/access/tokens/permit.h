@@ -10,7 +10,8 @@
 #include "credential.h"
 #include "users.h"
 
-#define PERMIT_DISABLED_TEXT "the account is disabled"
+/* The reason of a verdict on a disabled account. Callers recognize it by its address. */
+extern const char permit_disabled_reason[];
 
 enum permit_form {
 	PERMIT_SESSION, /* a connection, a stream or a job */

@@ -164,19 +164,11 @@ bool ticket_store_is_void(uint64_t id)
 	return is_void;
 }
 
-/* These are also the texts of release 0.4.0. The answer to a login does not give the reason. */
-static bool may_concern_ticket(struct bytes answer)
-{
-	return bytes_search(answer, BYTES_LIT("logins cannot be checked")) < answer.n ||
-	       bytes_search(answer, BYTES_LIT("the ticket has expired")) < answer.n ||
-	       bytes_search(answer, BYTES_LIT("another ticket_key")) < answer.n;
-}
-
-const char *ticket_store_refused(uint64_t id, struct bytes answer, const char *why)
+const char *ticket_store_refused(uint64_t id, enum cause cause, const char *why)
 {
 	struct stored_ticket *t = lock_ticket(id);
 	const uint64_t now_ms = clock_mono_ms();
-	const bool is_suspect = t != NULL && t->text[0] != '\0' && may_concern_ticket(answer);
+	const bool is_suspect = t != NULL && t->text[0] != '\0' && cause == CAUSE_TICKET;
 	const bool needs_renewal = is_suspect && now_ms >= t->refused_ms + REFUSAL_RENEWAL_MS;
 
 	if (needs_renewal) {

@@ -6,6 +6,7 @@
 #ifndef ROOST_ACCESS_TOKENS_TICKET_STORE_H
 #define ROOST_ACCESS_TOKENS_TICKET_STORE_H
 
+#include "cause.h"
 #include "permit.h"
 
 /* WAKE(ARG) is called on any thread when a renewal is due earlier than usual. */
@@ -21,9 +22,9 @@ void ticket_store_get(uint64_t id, struct buffer *to);
 /* Whether its renewal was refused. */
 bool ticket_store_is_void(uint64_t id);
 
-/* A backend has answered a login or call with the temporary error ANSWER. If that may concern the ticket, it is
+/* A backend has answered a login or call with a temporary error of CAUSE. If that concerns the ticket, it is
  * renewed. Returns the reason to report, which is otherwise WHY. */
-const char *ticket_store_refused(uint64_t id, struct bytes answer, const char *why);
+const char *ticket_store_refused(uint64_t id, enum cause cause, const char *why);
 
 /* Append a ticket whose renewal is due, and return its id; 0 if there is none. One of the next two functions follows.
  */

@@ -48,6 +48,8 @@ bool position_gate_is_open(struct client *c)
 	while ((result = position_line_parse(conn_input(c->conn), &position, &size)) == POSITION_LINE_FOUND) {
 		const bool has_waited = c->position_wait.timer != NULL;
 
+		if (position == POSITION_FOR_CAUSES)
+			c->wants_causes = true;
 		if (!has_waited)
 			c->position_wait.since_ms = clock_mono_ms();
 		if (registry_is_approaching(position, c->position_wait.since_ms)) {

@@ -95,9 +95,10 @@ static bool ask_directory_for_acl(struct acl_question *q, struct bytes folder, s
 	struct member_directory_request r = { .verb = MEMBER_FIND, .name = folder };
 
 	*acl_r = blocking_call_directory(q->backend, q->loop, &r, q->arena).acl;
-	if (!directory_find_is_certain(q->backend, &r))
-		return fault_set(q->why, FAULT_TRANSIENT, "the rights of a shared folder cannot be looked up now");
-	return r.is_found;
+	if (directory_find_is_certain(q->backend, &r))
+		return r.is_found;
+	(void)fault_set(q->why, FAULT_TRANSIENT, "the rights of a shared folder cannot be looked up now");
+	return fault_set_cause(q->why, CAUSE_DIRECTORY);
 }
 
 static bool find_acl_blocking(void *arg, struct bytes folder, struct bytes *acl_r)
@@ -177,7 +178,8 @@ bool own_address_is_allowed(struct backend *b, struct loop *loop, struct bytes u
 	arena_fini(&a);
 	if (!is_allowed && naming_disagrees(b->cfg, NULL))
 		return fault_set(why, FAULT_TRANSIENT, NAMING_DEFERRAL_TEXT);
-	if (!is_allowed && !is_certain)
-		return fault_set(why, FAULT_TRANSIENT, "this server's copy of the aliases may be out of date");
-	return is_allowed;
+	if (is_allowed || is_certain)
+		return is_allowed;
+	(void)fault_set(why, FAULT_TRANSIENT, "this server's copy of the aliases may be out of date");
+	return fault_set_cause(why, CAUSE_DIRECTORY);
 }

@@ -42,7 +42,8 @@ bool call_try_charge(struct call *c, enum call_memory use, size_t bytes)
 
 bool call_charge(struct call *c, enum call_memory use, size_t bytes)
 {
-	return call_try_charge(c, use, bytes) || call_fail(c, "serverUnavailable", "%s", c->share.refusal);
+	return call_try_charge(c, use, bytes) ||
+	       call_unavailable(c, inflight_cause(c->share.refusal), c->share.refusal);
 }
 
 /* ---- responses ---- */
@@ -96,6 +97,16 @@ void call_forget_failure(struct call *c)
 	json_decref(c->error);
 	c->error = NULL;
 	c->interruption = MAIL_OK;
+	c->has_cause = false;
+	c->cause = CAUSE_UNNAMED;
+}
+
+void call_note_cause(struct call *c, enum cause cause)
+{
+	if (call_has_failed(c))
+		return;
+	c->has_cause = true;
+	c->cause = cause;
 }
 
 bool call_has_failed(const struct call *c)
@@ -107,17 +118,53 @@ bool call_fail(struct call *c, const char *type, const char *format, ...)
 {
 	va_list args;
 
+	if (call_has_failed(c))
+		return false;
+	if (bytes_starts(bytes_of(type), BYTES_LIT("server")))
+		c->has_cause = true;
 	va_start(args, format);
-	if (c->error == NULL)
-		c->error = call_new_error(type, format, args);
+	c->error = call_new_error(type, format, args);
 	va_end(args);
 	return false;
+}
+
+bool call_unavailable(struct call *c, enum cause cause, const char *text)
+{
+	call_note_cause(c, cause);
+	return call_fail(c, "serverUnavailable", "%s", text);
+}
+
+/* JMAP has only serverFail for many mistakes of a user. */
+static enum cause cause_of_call_error(const struct mail_error *e)
+{
+	if (mail_error_cause(e) != CAUSE_UNNAMED)
+		return mail_error_cause(e);
+	switch (e->code) {
+	case MAIL_UNAVAILABLE:
+	case MAIL_NOT_MASTER:
+	case MAIL_OUTCOME_UNKNOWN:
+	case MAIL_INDEXING:
+	case MAIL_STORE_FAILED:
+		return CAUSE_UNNAMED;
+	case MAIL_FAULT:
+		if (e->why.kind == FAULT_LIMIT)
+			return CAUSE_USER_LIMIT;
+		return e->why.kind == FAULT_CLIENT ? CAUSE_CONFLICT : CAUSE_UNNAMED;
+	case MAIL_LIMIT:
+	case MAIL_OVER_QUOTA:
+	case MAIL_TOO_BIG:
+		return CAUSE_USER_LIMIT;
+	default:
+		return CAUSE_CONFLICT;
+	}
 }
 
 bool call_fail_with(struct call *c, const struct mail_error *e)
 {
 	const enum fault_kind kind = e->why.kind;
 
+	if (e->code != MAIL_DENIED)
+		call_note_cause(c, cause_of_call_error(e));
 	switch (e->code) {
 	case MAIL_NOT_MASTER:
 	case MAIL_OUTCOME_UNKNOWN:
@@ -185,6 +232,7 @@ static bool check_user_has_arrived(struct call *c)
 	if (is_known || !is_receiving || c->head.user_id[0] == '\0')
 		return true;
 	(void)mail_fail(&e, MAIL_INDEXING, "it has not received the user's account yet");
+	(void)fault_set_cause(&e.why, CAUSE_DIRECTORY);
 	return call_fail_with(c, &e);
 }
 
@@ -215,8 +263,10 @@ static bool run_call_handler(struct call *c)
 	s.key = hash_call_value(0, c->head.arguments);
 	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
 		s.key = suspect_hash(s.key, parts[i]);
-	if (suspect_is_left_out(s.key))
+	if (suspect_is_left_out(s.key)) {
+		call_note_cause(c, CAUSE_SUSPECT);
 		return call_fail(c, "serverFail", "This request " SUSPECT_REFUSAL ".");
+	}
 	suspect_enter(&scope, &s, WAITS_FOR_ANYTHING);
 	ok = c->handler->run(c);
 	suspect_leave(&scope);

@@ -42,6 +42,8 @@ struct call {
 	struct contacts *contacts; /* the address books, once they have been read */
 
 	/* Private. */
+	bool has_cause; /* the call, or a part of it, has failed temporarily */
+	enum cause cause;
 	enum mail_code interruption; /* the call must be sent again */
 	struct buffer responses;
 	json_t *kept;
@@ -86,6 +88,11 @@ bool call_respond_text(struct call *c, const char *name, struct bytes arguments)
 
 /* Fail the call. The first error stays, and follows the responses that were added before. Both return false. */
 bool call_fail(struct call *c, const char *type, const char *format, ...) __attribute__((format(printf, 3, 4)));
+/* The same with the type serverUnavailable. */
+bool call_unavailable(struct call *c, enum cause cause, const char *text);
+/* Report CAUSE to the frontend, for a temporary error that is only a part of a response. It does not replace the cause
+ * of a failure of the call. */
+void call_note_cause(struct call *c, enum cause cause);
 /* For an error of the mail layer. After NOT_MASTER and the like, the call is sent again instead. */
 bool call_fail_with(struct call *c, const struct mail_error *e);
 /* The same for a fault of the store. */

@@ -34,9 +34,14 @@ static bool has_ids_of_ticket(const struct call *c, const struct permit *p)
 /* The frontend repeats the call, by which time it may have renewed the ticket. */
 static bool refuse_call_ticket(struct call *c, const struct fault *why)
 {
+	struct mail_error e = { .code = MAIL_INDEXING, .why = *why };
+
+	/* Otherwise it is revoked, or not this user's, which another member would find too. */
+	if (fault_cause(why) != CAUSE_TICKET)
+		(void)fault_set_cause(&e.why, CAUSE_CONFLICT);
 	log_event(LOG_WARNING, "jmap.ticket.refused", LOG_STR("user", c->head.user), LOG_STR("method", c->head.method),
 	          LOG_FAULT(why));
-	return call_fail_with(c, &(struct mail_error){ .code = MAIL_INDEXING, .why = *why });
+	return call_fail_with(c, &e);
 }
 
 bool call_check_ticket(struct call *c)

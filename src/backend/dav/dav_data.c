@@ -97,10 +97,12 @@ static bool add_to_export(struct mail_task *t, const struct collection *c, const
 		buffer_add_str(to, "\r\n");
 	if (ok && joiner != NULL) {
 		calendar = vobject_parse(buffer_bytes(&data), &a, &why);
-		if (calendar != NULL)
+		if (calendar != NULL) {
 			ical_join_add(joiner, calendar);
-		else
-			ok = mail_fail(e, MAIL_DAMAGED, "%.*s is malformed: %s", BYTES_FMT(resource->name), why.what);
+		} else {
+			(void)mail_fail(e, MAIL_DAMAGED, "%.*s is malformed: %s", BYTES_FMT(resource->name), why.what);
+			ok = fault_set_cause(&e->why, CAUSE_SUSPECT);
+		}
 	}
 	arena_fini(&a);
 	buffer_fini(&data);

@@ -60,7 +60,7 @@ static bool send_resource(struct dav_request *r, const struct resource *found)
 	if (!begin_resource_response(r, found))
 		return false;
 	if (!dav_reserve(r, found->size))
-		return dav_fail(r, 503, NULL, "%s", r->call->share.refusal);
+		return dav_fail_for_memory(r);
 	if (!dav_read_current(r->task, &r->collection, &current, r->out, &e))
 		return e.code == MAIL_EXPUNGED ? dav_fail(r, 404, NULL, "%s", e.why.what) : dav_fail_with(r, &e);
 	guest_alarms_show(r, current, r->out);

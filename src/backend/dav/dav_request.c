@@ -152,6 +152,10 @@ static bool fail_with_fault(struct dav_request *r, const struct fault *why)
 
 bool dav_fail_with(struct dav_request *r, const struct mail_error *e)
 {
+	const bool is_transient = e->code == MAIL_FAULT && e->why.kind == FAULT_TRANSIENT;
+
+	if (is_transient || mail_error_cause(e) != CAUSE_UNNAMED)
+		call_note_cause(r->call, mail_error_cause(e));
 	switch (e->code) {
 	case MAIL_NOT_MASTER:
 	case MAIL_OUTCOME_UNKNOWN:
@@ -212,10 +216,16 @@ bool dav_may_fit_later(const struct dav_request *r, uint64_t bytes)
 	       (bytes <= atomic_load(&budget->user_max) / 2 || bytes <= atomic_load(&budget->message_max) / 2);
 }
 
+bool dav_fail_for_memory(struct dav_request *r)
+{
+	call_note_cause(r->call, inflight_cause(r->call->share.refusal));
+	return dav_fail(r, 503, NULL, "%s", r->call->share.refusal);
+}
+
 bool dav_fail_for_room(struct dav_request *r, uint64_t bytes)
 {
 	if (r->call->share.refusal != NULL && dav_may_fit_later(r, bytes))
-		return dav_fail(r, 503, NULL, "%s", r->call->share.refusal);
+		return dav_fail_for_memory(r);
 	return dav_fail(r, 507, "<D:number-of-matches-within-limits/>",
 	                "the response exceeds %u MiB or your share of memory; ask for less, or use sync-collection",
 	                DAV_MAX_RESPONSE_BYTES >> 20);

@@ -70,6 +70,8 @@ bool dav_reserve(struct dav_request *r, uint64_t bytes);
 bool dav_may_fit_later(const struct dav_request *r, uint64_t bytes);
 /* Refuse such a response, with 503 if it may fit later, and otherwise with 507. */
 bool dav_fail_for_room(struct dav_request *r, uint64_t bytes);
+/* Fail temporarily, after the memory budget has refused a reservation. */
+bool dav_fail_for_memory(struct dav_request *r);
 
 /* ---- for every protocol that serves resources ---- */
 

@@ -5,11 +5,16 @@
 #include "imap_refusal.h"
 #include "limit.h"
 #include "log.h"
+#include "released_texts.h"
+
+#define TEMPORARY_CODES "UNAVAILABLE SERVERBUG CORRUPTION XINDEXING"
 
 static enum cmd_step set(struct command *cmd, enum answer_status status, const char *code, struct bytes text)
 {
 	cmd->has_answer = true;
 	cmd->status = status;
+	cmd->has_cause = code != NULL && bytes_has_word(BYTES_LIT(TEMPORARY_CODES), bytes_of(code));
+	cmd->cause = CAUSE_UNNAMED;
 	buffer_clear(&cmd->code);
 	buffer_clear(&cmd->text);
 	if (code != NULL)
@@ -28,6 +33,19 @@ enum cmd_step answer_no(struct command *cmd, const char *code, const char *text)
 	return set(cmd, ANSWER_NO, code, bytes_of(text));
 }
 
+enum cmd_step answer_cause(struct command *cmd, enum cause cause)
+{
+	cmd->has_cause = true;
+	cmd->cause = cause;
+	return CMD_DONE;
+}
+
+enum cmd_step answer_later(struct command *cmd, enum cause cause, const char *code, const char *text)
+{
+	(void)answer_no(cmd, code, text);
+	return answer_cause(cmd, cause);
+}
+
 enum cmd_step answer_expunged(struct command *cmd)
 {
 	return answer_no(cmd, "EXPUNGEISSUED", "a message was expunged meanwhile");
@@ -43,7 +61,7 @@ struct buffer *answer_code(struct command *cmd)
 	return &cmd->code;
 }
 
-enum cmd_step answer_fault(struct session *s, struct command *cmd, const struct fault *why)
+static enum cmd_step word_fault(struct session *s, struct command *cmd, const struct fault *why)
 {
 	switch (why->kind) {
 	case FAULT_NONE:
@@ -109,13 +127,13 @@ static const char *code_of_error(const struct session *s, enum mail_code code)
 	return NULL;
 }
 
-enum cmd_step answer_error(struct session *s, struct command *cmd, const struct mail_error *e)
+static enum cmd_step word_error(struct session *s, struct command *cmd, const struct mail_error *e)
 {
 	switch (e->code) {
 	case MAIL_OK:
 		return answer_ok(cmd, "done");
 	case MAIL_FAULT:
-		return answer_fault(s, cmd, &e->why);
+		return word_fault(s, cmd, &e->why);
 	case MAIL_NO_PART:
 		return answer_bad(cmd, e->why.what);
 	case MAIL_LIMIT:
@@ -135,6 +153,19 @@ enum cmd_step answer_error(struct session *s, struct command *cmd, const struct 
 		break;
 	}
 	return answer_no(cmd, code_of_error(s, e->code), e->why.what);
+}
+
+enum cmd_step answer_error(struct session *s, struct command *cmd, const struct mail_error *e)
+{
+	const enum cause cause = mail_error_cause(e);
+
+	(void)word_error(s, cmd, e);
+	return cause != CAUSE_UNNAMED ? answer_cause(cmd, cause) : CMD_DONE;
+}
+
+enum cmd_step answer_fault(struct session *s, struct command *cmd, const struct fault *why)
+{
+	return answer_error(s, cmd, &(struct mail_error){ .code = MAIL_FAULT, .why = *why });
 }
 
 bool answer_refused(struct session *s, struct command *cmd, const struct mail_error *e)
@@ -166,11 +197,24 @@ enum cmd_step answer_result(struct session *s, struct command *cmd, const struct
 	return answer_error(s, cmd, &e);
 }
 
+/* A frontend of 0.5.0 judges an error by its words. Cyrus's frontends do not enable XRESUME. */
+static void add_hint_for_released_frontend(const struct session *s, struct command *cmd)
+{
+	if (s->client.wants_causes || (s->features & IMAP_F_RESUME) == 0)
+		return;
+	if (bytes_equal_str(buffer_bytes(&cmd->code), "UNAVAILABLE"))
+		buffer_add_str(&cmd->text, released_frontend_hint(cmd->cause, buffer_bytes(&cmd->text)));
+}
+
 void answer_send(struct session *s, struct command *cmd)
 {
 	static const char *const words[] = { "OK", "NO", "BAD" };
 	struct buffer line = { 0 };
 
+	if (cmd->has_cause) {
+		client_report_cause(&s->client, cmd->cause);
+		add_hint_for_released_frontend(s, cmd);
+	}
 	buffer_add(&line, cmd->c.tag);
 	buffer_addf(&line, " %s ", words[cmd->status]);
 	if (cmd->code.n > 0) {

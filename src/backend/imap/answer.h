@@ -8,6 +8,10 @@
 /* "OK text" / "STATUS [code] text"; CODE may be NULL. Returns CMD_DONE, for the handler to return. */
 enum cmd_step answer_ok(struct command *cmd, const char *text);
 enum cmd_step answer_no(struct command *cmd, const char *code, const char *text);
+/* answer_no() for a temporary error. */
+enum cmd_step answer_later(struct command *cmd, enum cause cause, const char *code, const char *text);
+/* Give the answer that is set its CAUSE, which a frontend receives (cause_line.h). */
+enum cmd_step answer_cause(struct command *cmd, enum cause cause);
 enum cmd_step answer_bad(struct command *cmd, const char *text);
 /* NO: nothing was done, as messages that the command names by their numbers are gone (RFC 2180 section 4). UIDs that
  * are gone are no error. */

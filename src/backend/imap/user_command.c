@@ -61,10 +61,11 @@ static enum cmd_step answer_report(struct session *s, struct command *cmd, const
 		                                               : "begun, and still under way on %s",
 		                                   r->missing));
 	if (r->missing[0] != '\0')
-		return answer_no(
-			cmd, "UNAVAILABLE",
+		return answer_later(
+			cmd, CAUSE_MOVING, "UNAVAILABLE",
 			"the move has begun and continues, but is not done yet: repeat the command to wait for it");
-	return answer_no(cmd, "UNAVAILABLE", "the job has begun, but its outcome is not known: see roost user jobs");
+	return answer_later(cmd, CAUSE_DIRECTORY, "UNAVAILABLE",
+	                    "the job has begun, but its outcome is not known: see roost user jobs");
 }
 
 static void job_over(void *arg, const struct job_report *report)
@@ -107,7 +108,7 @@ static enum cmd_step answer_unanswered(struct session *s, const struct member_di
 {
 	if (r->is_not_master)
 		return answer_store_result(s, s->cmd, STORE_NOT_MASTER);
-	return answer_no(s->cmd, "UNAVAILABLE", "the directory cannot be reached, try again later");
+	return answer_later(s->cmd, CAUSE_DIRECTORY, "UNAVAILABLE", "the directory cannot be reached, try again later");
 }
 
 static enum cmd_step wait_if_begun(struct session *s, struct asking *a)
@@ -146,8 +147,9 @@ static void answer_is_late(void *arg)
 
 	timer_free(&a->patience);
 	if (s != NULL)
-		session_resume(s, s->state != SESSION_ENDING ? answer_no(s->cmd, "UNAVAILABLE", DIRECTORY_LATE_TEXT)
-		                                             : CMD_DONE);
+		session_resume(s, s->state != SESSION_ENDING
+		                          ? answer_later(s->cmd, CAUSE_DIRECTORY, "UNAVAILABLE", DIRECTORY_LATE_TEXT)
+		                          : CMD_DONE);
 }
 
 static struct asking *new_asking(struct session *s, struct bytes from, cmd_fn *only_mailboxes,

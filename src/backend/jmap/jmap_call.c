@@ -71,6 +71,8 @@ bool jmap_refuse_with(struct call *c, const struct mail_error *e)
 
 	if (e->code == MAIL_OVER_QUOTA)
 		atomic_fetch_add(&c->backend->counters.over_quota, 1);
+	if (mail_error_cause(e) != CAUSE_UNNAMED)
+		call_note_cause(c, mail_error_cause(e));
 	return type != NULL ? jmap_refuse(c, type, "%s", e->why.what) : call_fail_with(c, e);
 }
 

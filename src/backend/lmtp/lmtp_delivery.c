@@ -68,12 +68,12 @@ static void await_command(struct lmtp_session *s)
 }
 
 /* The same reply for every recipient: CODES such as "552 5.3.4 ...". */
-static void reply_all(struct lmtp_session *s, const char *text)
+static void reply_all(struct lmtp_session *s, enum cause cause, const char *text)
 {
 	const struct intent_origin *origin = lmtp_origin(s, &s->arena);
 
 	for (size_t i = 0; i < s->recipient_count; i++)
-		lmtp_verdict(s, origin, s->recipients[i].address, text);
+		lmtp_verdict(s, origin, s->recipients[i].address, text, cause);
 	atomic_fetch_add(&s->backend->counters.lmtp_refused, s->recipient_count);
 }
 
@@ -99,6 +99,13 @@ static const char *result_text(const struct lmtp_session *s, struct submission *
 	default:
 		return "451 4.3.0 the mail store has a problem";
 	}
+}
+
+static enum cause cause_of_target(const struct submission *sub, const struct append_target *target)
+{
+	const enum store_result result = append_target_result(target, sub->request.answer.result);
+
+	return result == STORE_OVER_QUOTA ? CAUSE_USER_LIMIT : store_result_cause(result);
 }
 
 /* One line of ASCII, whatever the script has (RFC 5429 section 2.1.1). */
@@ -133,18 +140,21 @@ static void delivered(struct client *c, struct submission *sub)
 	assert(s->line.state == LMTP_COMMITTING || s->line.state == LINE_ENDING);
 	for (size_t i = 0; i < in->target_count; i++) {
 		const char *text = result_text(s, sub, &in->targets[i]);
+		enum cause cause = cause_of_target(sub, &in->targets[i]);
 
-		if (s->filtered != NULL && s->filtered[i].is_rejected)
+		if (s->filtered != NULL && s->filtered[i].is_rejected) {
 			text = rejection_text(&sub->arena, s->filtered[i].reason);
-		else if (s->filtered != NULL && s->filtered[i].is_deferred)
+		} else if (s->filtered != NULL && s->filtered[i].is_deferred) {
 			text = "451 4.4.3 the recipient's groups cannot be looked up, try again later";
+			cause = CAUSE_LOOKUP;
+		}
 		done += text[0] == '2';
 		traffic_answered(&backend_of(c->shard)->role->traffic, text);
 		if (sub->request.answer.result != STORE_NOT_MASTER && in->targets[i].result == STORE_OVER_QUOTA)
 			client_over_quota(c, "lmtp", "", in->targets[i].mailbox);
 		if (text[0] == '2' && in->targets[i].was_done)
 			atomic_fetch_add(&backend_of(c->shard)->counters.lmtp_duplicates, 1);
-		lmtp_verdict(s, sub->intent.origin, in->targets[i].recipient, text);
+		lmtp_verdict(s, sub->intent.origin, in->targets[i].recipient, text, cause);
 	}
 	histogram_add(&backend_of(c->shard)->role->traffic.durations, (clock_mono_ns() - sub->began_ns) / 1000);
 	atomic_fetch_add(&backend_of(c->shard)->counters.lmtp_accepted, done);
@@ -351,21 +361,23 @@ void lmtp_body_ended(struct lmtp_session *s)
 		                                           : "250 2.0.0 the probe is discarded");
 	} else if (s->is_over) {
 		atomic_fetch_add(&s->backend->counters.limits_hit, 1);
-		reply_all(s, "552 5.3.4 the message is larger than maxmessagesize");
+		reply_all(s, CAUSE_UNNAMED, "552 5.3.4 the message is larger than maxmessagesize");
 	} else if (s->is_tight) {
 		atomic_fetch_add(&s->backend->counters.limits_hit, 1);
-		reply_all(s, arena_printf(&s->arena, "452 4.3.1 %s", s->share.refusal));
+		reply_all(s, inflight_cause(s->share.refusal),
+		          arena_printf(&s->arena, "452 4.3.1 %s", s->share.refusal));
 	} else if (bytes_find(got, '\0') < got.n) {
-		reply_all(s, "554 5.6.0 the message contains NUL octets");
+		reply_all(s, CAUSE_UNNAMED, "554 5.6.0 the message contains NUL octets");
 	} else if (!backend_may_serve(s->backend)) {
-		reply_all(s, s->line.identity.is_proxy ? "450 4.3.2 [XNOTMASTER] not the master any more"
-		                                       : "450 4.3.2 try again later");
+		reply_all(s, CAUSE_UNNAMED,
+		          s->line.identity.is_proxy ? "450 4.3.2 [XNOTMASTER] not the master any more"
+		                                    : "450 4.3.2 try again later");
 	} else if (conn_is_hung_up(s->client.conn, s->has_op_id)) {
 		/* The sender has given up, and will send the message again. Only a frontend sends an operation id, and
 		 * unlike other clients it never ends its direction while it waits for a reply. */
-		reply_all(s, "451 4.4.2 the sender has closed the connection");
+		reply_all(s, CAUSE_UNNAMED, "451 4.4.2 the sender has closed the connection");
 	} else if (!name_delivery(s, got)) {
-		reply_all(s, "451 4.6.0 this message " SUSPECT_REFUSAL);
+		reply_all(s, CAUSE_SUSPECT, "451 4.6.0 this message " SUSPECT_REFUSAL);
 	} else {
 		alert_bounces_examine(s->backend->cfg, s->from, got);
 		deliver(s);

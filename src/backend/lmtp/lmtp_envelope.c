@@ -41,7 +41,7 @@ void lmtp_cmd_mail(struct line_session *line, const struct lmtp_command *cmd)
 		lmtp_say(s, "501 5.5.4 XROOST-CLIENT= wants an IP address");
 	} else if (cmd->size > s->backend->limits->max_message) {
 		lmtp_name_delivery(s, cmd);
-		lmtp_verdict(s, NULL, BYTES_NONE, "552 5.3.4 the message is larger than maxmessagesize");
+		lmtp_verdict(s, NULL, BYTES_NONE, "552 5.3.4 the message is larger than maxmessagesize", CAUSE_UNNAMED);
 		lmtp_reset(s);
 	} else {
 		s->has_mail = true;
@@ -77,7 +77,8 @@ static void take_recipient(struct lmtp_session *s, struct bytes address, struct 
 		                    .may_be_again = s->has_op_id ||
 		                                    config_switch(s->backend->cfg, "duplicatesuppression") };
 	bool is_unknown;
-	const char *text = lmtp_recipient_find(&s->client, address, s->size, &s->arena, &r, &is_unknown);
+	enum cause cause;
+	const char *text = lmtp_recipient_find(&s->client, address, s->size, &s->arena, &r, &is_unknown, &cause);
 
 	if (is_unknown && may_create &&
 	    lmtp_recipient_create(&s->client, address, s->line.identity.is_proxy, created)) {
@@ -103,8 +104,11 @@ static void take_recipient(struct lmtp_session *s, struct bytes address, struct 
 		lmtp_say(s, text);
 		return;
 	}
-	lmtp_verdict(s, NULL, address,
-	             is_unknown && !may_create ? "451 4.3.0 the mailbox cannot be made now, try again later" : text);
+	if (is_unknown && !may_create)
+		lmtp_verdict(s, NULL, address, "451 4.3.0 the mailbox cannot be made now, try again later",
+		             s->waiting_cause);
+	else
+		lmtp_verdict(s, NULL, address, text, cause);
 }
 
 /* XROOST-CHECK: only a refusal for lack of quota is final. Whatever else stands in the way is found by the delivery. */
@@ -113,10 +117,11 @@ static void check_recipient(struct lmtp_session *s, struct bytes address)
 	struct lmtp_recipient r = { .may_be_again = config_switch(s->backend->cfg, "duplicatesuppression") };
 	struct arena a = { 0 };
 	bool is_unknown;
-	const char *text = lmtp_recipient_find(&s->client, address, s->size, &a, &r, &is_unknown);
+	enum cause cause;
+	const char *text = lmtp_recipient_find(&s->client, address, s->size, &a, &r, &is_unknown, &cause);
 
-	if (strcmp(text, lmtp_quota_text(s->backend)) == 0)
-		lmtp_verdict(s, NULL, address, text);
+	if (cause == CAUSE_USER_LIMIT)
+		lmtp_verdict(s, NULL, address, text, cause);
 	else
 		lmtp_say(s, "252 2.1.5 not known to be full");
 	arena_fini(&a);
@@ -140,7 +145,7 @@ void lmtp_cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 		atomic_fetch_add(&b->counters.limits_hit, 1);
 		lmtp_say(s, "452 4.5.3 too many recipients (limit: lmtp_max_recipients)");
 	} else if (naming_misreads(b->cfg, cmd->address)) {
-		lmtp_verdict(s, NULL, cmd->address, NAMING_DEFERRAL);
+		lmtp_verdict(s, NULL, cmd->address, NAMING_DEFERRAL, CAUSE_UNNAMED);
 	} else {
 		take_recipient(s, cmd->address,
 		               line->identity.is_proxy && cmd->folder.n <= NAMES_MAX ? cmd->folder : BYTES_NONE,
@@ -152,9 +157,11 @@ static void created(struct client *c, const struct mail_result *r)
 {
 	struct lmtp_session *s = (struct lmtp_session *)c;
 
-	(void)r;
 	if (s->line.state != LMTP_CREATING)
 		return;
+	s->waiting_cause = mail_error_cause(&r->error);
+	if (s->waiting_cause == CAUSE_UNNAMED)
+		s->waiting_cause = CAUSE_NOT_READY;
 	line_session_enter(&s->line, LINE_COMMAND);
 	if (c->is_leaving) {
 		lmtp_say_notice(s);

@@ -6,6 +6,7 @@
 #include "lmtp_commands.h"
 #include "lmtp_data.h"
 #include "lmtp_recipient.h"
+#include "lmtp_turn.h"
 #include "prefetcher.h"
 #include "trace.h"
 
@@ -20,8 +21,9 @@ struct lmtp_session {
 	struct client client; /* first: client_class functions get this */
 	struct backend *backend;
 	struct line_session line;
-	struct prefetcher prefetcher; /* of a RCPT that is still in the input */
-	char *helo;                   /* owned; NULL before LHLO */
+	struct prefetcher prefetcher;        /* of a RCPT that is still in the input */
+	char turn_name[LMTP_TURN_NAME_SIZE]; /* of the latest RCPT */
+	char *helo;                          /* owned; NULL before LHLO */
 
 	/* the transaction, from MAIL on */
 	struct arena arena;
@@ -39,6 +41,7 @@ struct lmtp_session {
 	size_t recipient_count, recipient_cap;
 	struct bytes waiting; /* CREATING: the recipient's address, in the arena */
 	struct bytes waiting_alias;
+	enum cause waiting_cause; /* why its INBOX could not be created */
 	bool waiting_ignores_quota;
 	struct filtered_recipient *filtered; /* COMMITTING: the submission's; NULL: no script runs */
 
@@ -69,7 +72,8 @@ void lmtp_describe(const struct client *c, struct intent_origin *o);
 /* Of the transaction as it stands, in A. */
 const struct intent_origin *lmtp_origin(const struct lmtp_session *s, struct arena *a);
 /* Say TEXT, a final reply for RECIPIENT (empty: for all). O NULL: lmtp_origin(). */
-void lmtp_verdict(struct lmtp_session *s, const struct intent_origin *o, struct bytes recipient, const char *text);
+void lmtp_verdict(struct lmtp_session *s, const struct intent_origin *o, struct bytes recipient, const char *text,
+                  enum cause cause);
 
 /* lmtp_envelope.c */
 lmtp_command_fn lmtp_cmd_mail, lmtp_cmd_rcpt;

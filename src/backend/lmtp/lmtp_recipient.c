@@ -57,7 +57,7 @@ static bool is_inbox_expected(const struct backend *b, struct bytes address)
 }
 
 const char *lmtp_recipient_find(struct client *c, struct bytes address, uint64_t size, struct arena *a,
-                                struct lmtp_recipient *r, bool *is_unknown_r)
+                                struct lmtp_recipient *r, bool *is_unknown_r, enum cause *cause_r)
 {
 	struct backend *b = backend_of(c->shard);
 	struct fault why;
@@ -75,11 +75,16 @@ const char *lmtp_recipient_find(struct client *c, struct bytes address, uint64_t
 		is_over = !r->ignores_quota && !r->may_be_again && lmtp_quota_is_over(b, v, r->mailbox, size);
 	store_view_close(&v);
 	*is_unknown_r = false;
+	*cause_r = store_result_cause(result);
 	if ((was_moving && has_holds) ||
-	    (result == STORE_NO_MAILBOX && (was_moving || lmtp_route_has_moved(b, address))))
+	    (result == STORE_NO_MAILBOX && (was_moving || lmtp_route_has_moved(b, address)))) {
+		*cause_r = CAUSE_MOVING;
 		return "450 4.3.2 [XNOTMASTER] the mailbox is at another server now";
-	if (result == STORE_NO_MAILBOX && is_inbox_expected(b, address))
+	}
+	if (result == STORE_NO_MAILBOX && is_inbox_expected(b, address)) {
+		*cause_r = CAUSE_NOT_READY;
 		return "451 4.3.0 the mailbox is not ready, try again later";
+	}
 	*is_unknown_r = result == STORE_NO_MAILBOX;
 	if (result == STORE_NO_MAILBOX)
 		return "550 5.1.1 user unknown";
@@ -90,6 +95,7 @@ const char *lmtp_recipient_find(struct client *c, struct bytes address, uint64_t
 	if (!is_over)
 		return "250 2.1.5 ok";
 	client_over_quota(c, "lmtp", "", r->mailbox);
+	*cause_r = CAUSE_USER_LIMIT;
 	return lmtp_quota_text(b);
 }
 

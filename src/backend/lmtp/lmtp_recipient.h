@@ -21,7 +21,7 @@ struct lmtp_recipient {
 /* Find ADDRESS's mailbox for a message of SIZE bytes (0: not known); R->alias, ignores_quota and may_be_again are set.
  * The reply, without its line end; it begins with 2 where R is one. *is_unknown_r: there is no such user. */
 const char *lmtp_recipient_find(struct client *c, struct bytes address, uint64_t size, struct arena *a,
-                                struct lmtp_recipient *r, bool *is_unknown_r);
+                                struct lmtp_recipient *r, bool *is_unknown_r, enum cause *cause_r);
 /* Begin to make an INBOX for ADDRESS, who has none. False: he is not to have one. */
 bool lmtp_recipient_create(struct client *c, struct bytes address, bool is_from_frontend, mail_done_fn *ended);
 

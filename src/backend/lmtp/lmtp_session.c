@@ -119,6 +119,7 @@ static bool waits_for_recipient(struct line_session *line, struct bytes text)
 	if (s->has_mail && bytes_starts_nocase(text, BYTES_LIT("RCPT")) &&
 	    lmtp_command_parse(text, &a, &cmd, &why) == LMTP_PARSE_OK &&
 	    (p.view = backend_view(s->backend, &why)) != NULL) {
+		lmtp_turn_name(cmd.address, s->turn_name);
 		lmtp_route_prefetch(s->backend, &p, cmd.address);
 		waits = prefetcher_wait(&s->prefetcher, &p);
 	}
@@ -140,13 +141,13 @@ static void recipient_loaded(void *arg)
 /* Read on, as far as what has come allows. */
 static void run(struct line_session *line)
 {
-	const uint64_t until = line_session_slice_end();
+	struct lmtp_slice slice = { .until_ns = line_session_slice_end() };
 	struct lmtp_session *s = lmtp_session_of(line);
 	bool goes_on = true;
 
 	while (goes_on) {
 		if (line->state == LINE_COMMAND || line->state == LINE_SASL) {
-			goes_on = line_session_has_time(line, until) &&
+			goes_on = lmtp_slice_allows_command(&slice, line, s->turn_name) &&
 			          (line->state == LINE_SASL || position_gate_is_open(&s->client)) &&
 			          line_session_read(line);
 		} else if (line->state == LMTP_BODY) {
@@ -214,6 +215,11 @@ static bool lmtp_is_busy(const struct client *c)
 	return s->has_mail || s->line.state == LMTP_COMMITTING;
 }
 
+static const char *lmtp_pool_share(const struct client *c)
+{
+	return ((const struct lmtp_session *)c)->turn_name;
+}
+
 static void notice(struct client *c, enum notice why)
 {
 	struct lmtp_session *s = (struct lmtp_session *)c;
@@ -267,6 +273,7 @@ void lmtp_session_accept(struct conn *conn, void *arg)
 	};
 	static const struct client_class class = {
 		.notice = notice,
+		.pool_share = lmtp_pool_share,
 		.is_busy = lmtp_is_busy,
 		.is_pooled = true,
 		.describe = lmtp_describe,
@@ -274,13 +281,14 @@ void lmtp_session_accept(struct conn *conn, void *arg)
 		.writes_whole_replies = true,
 	};
 	struct backend *b = arg;
+	struct lmtp_session *s = must_calloc(1, sizeof(*s));
 	const struct line_server server = { .config = b->cfg,
 		                            .name = b->server,
 		                            .login_service = b->login_service,
 		                            .tls = b->tls,
 		                            .login_failures = &b->counters.login_failures,
-		                            .inflight = &b->mail.inflight };
-	struct lmtp_session *s = must_calloc(1, sizeof(*s));
+		                            .inflight = &b->mail.inflight,
+		                            .wants_causes = &s->client.wants_causes };
 
 	s->client.class = &class;
 	s->prefetcher = (struct prefetcher){ .client = &s->client, .done = recipient_loaded, .arg = s };

@@ -44,7 +44,8 @@ const struct intent_origin *lmtp_origin(const struct lmtp_session *s, struct are
 	return o;
 }
 
-void lmtp_verdict(struct lmtp_session *s, const struct intent_origin *o, struct bytes recipient, const char *text)
+void lmtp_verdict(struct lmtp_session *s, const struct intent_origin *o, struct bytes recipient, const char *text,
+                  enum cause cause)
 {
 	struct buffer user = { 0 };
 	struct arena a = { 0 };
@@ -70,6 +71,8 @@ void lmtp_verdict(struct lmtp_session *s, const struct intent_origin *o, struct 
 		buffer_fini(&user);
 	}
 	deferrals_note(recipient, bytes_of(text));
+	if (text[0] == '4')
+		line_session_report_cause(&s->line, cause);
 	lmtp_say(s, trace_reply(&a, text, o->id));
 	arena_fini(&a);
 }

@@ -57,7 +57,8 @@ static bool decide_change(struct site_call *c, struct registry_txn *t)
 	json_t *head;
 
 	if (!site_scripts_are_migrated(t, c->call.user.server->name))
-		return mail_fail(&c->error, MAIL_UNAVAILABLE, "the global scripts are being migrated: try again later");
+		return mail_unavailable(&c->error, CAUSE_NOT_READY,
+		                        "the global scripts are being migrated: try again later");
 	head = site_table_edit_head(t, &site_scripts);
 	x->answer.result = STORE_OK;
 	if (bytes_equal_str(operation, json_get_text(head, "operation")))

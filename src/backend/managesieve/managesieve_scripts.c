@@ -13,6 +13,14 @@
 
 _Static_assert(MANAGESIEVE_NAME_MAX == SCRIPT_NAME_MAX && SCRIPT_NAME_MAX < ATTRIBUTE_NAME_MAX, "names must fit");
 
+/* A master refuses a user whose INBOX has moved in the same words as a replica. */
+static enum cause cause_of_script_result(const struct managesieve_session *s, enum store_result result)
+{
+	if (result == STORE_NOT_MASTER && backend_may_serve(s->backend))
+		return CAUSE_MOVING;
+	return result == STORE_BAD ? CAUSE_NOT_READY : store_result_cause(result);
+}
+
 void managesieve_answer_result(struct managesieve_session *s, enum store_result result)
 {
 	static const char *const answers[STORE_FAILED + 1] = {
@@ -25,8 +33,11 @@ void managesieve_answer_result(struct managesieve_session *s, enum store_result 
 		[STORE_BAD] =
 			"NO (TRYLATER) \"scripts cannot be stored until all members of the server are upgraded\"\r\n",
 	};
+	const enum cause cause = cause_of_script_result(s, result);
 
 	script_count_result(s->backend, result);
+	if (cause != CAUSE_UNNAMED)
+		line_session_report_cause(&s->front.line, cause);
 	if (result == STORE_LIMIT)
 		managesieve_answer(&s->front, "NO (QUOTA/MAXSCRIPTS)",
 		                   s->inbox.n > 0 ? SCRIPTS_ARE_TOO_MANY : "too many global scripts (limit: 1000)");
@@ -151,10 +162,12 @@ static void global_script_changed(struct client *c, const struct mail_result *r)
 {
 	struct managesieve_session *s = (struct managesieve_session *)c;
 
-	if (r->error.code == MAIL_OK)
+	if (r->error.code == MAIL_OK) {
 		answer_change(s, &r->intent->script, r->answer->result);
-	else
-		managesieve_answer(&s->front, "NO (TRYLATER)", r->error.why.what);
+		return;
+	}
+	line_session_report_cause(&s->front.line, mail_error_cause(&r->error));
+	managesieve_answer(&s->front, "NO (TRYLATER)", r->error.why.what);
 }
 
 static void change_script(struct managesieve_session *s, enum script_change how, const struct managesieve_command *cmd)

@@ -218,14 +218,15 @@ void managesieve_session_accept(struct conn *conn, void *backend)
 		                                       .must_wait = managesieve_must_wait,
 		                                       .login_must_wait = managesieve_waits_for_names };
 	struct backend *b = backend;
-	const struct line_server server = { b->cfg,
-		                            b->server,
-		                            b->login_service,
-		                            b->tls,
-		                            &b->counters.login_failures,
-		                            &b->counters.limits_hit,
-		                            &b->mail.inflight };
 	struct managesieve_session *s = must_calloc(1, sizeof(*s));
+	const struct line_server server = { .config = b->cfg,
+		                            .name = b->server,
+		                            .login_service = b->login_service,
+		                            .tls = b->tls,
+		                            .login_failures = &b->counters.login_failures,
+		                            .limits_hit = &b->counters.limits_hit,
+		                            .inflight = &b->mail.inflight,
+		                            .wants_causes = &s->client.wants_causes };
 
 	s->client.class = &class;
 	s->prefetcher = (struct prefetcher){ .client = &s->client, .done = managesieve_prefetched, .arg = s };

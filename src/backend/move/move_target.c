@@ -20,6 +20,7 @@
 #include "move_reports.h"
 #include "move_source.h"
 #include "parcel.h"
+#include "released_texts.h"
 #include "user_jobs.h"
 
 #define MAX_DROPPED_MESSAGES 1000 /* in one turn */
@@ -182,7 +183,7 @@ static enum arrival_result result_of_request(const struct member_directory_reque
 		return ARRIVAL_OK;
 	if (r->outcome == MUPDATE_OUTCOME_LOST)
 		return ARRIVAL_UNANSWERED;
-	if (strcmp(r->text, MUPDATE_CANNOT_WRITE) == 0)
+	if (released_text_is(bytes_of(r->text), RELEASED_DIRECTORY_CANNOT_WRITE))
 		return ARRIVAL_UNSTORED;
 	return bytes_starts(bytes_of(r->text), BYTES_LIT("[XAGAIN]")) ? ARRIVAL_AGAIN : ARRIVAL_FAILED;
 }

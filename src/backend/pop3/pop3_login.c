@@ -39,6 +39,7 @@ static const char *open_inbox(struct pop3_session *s, struct store_view *v, cons
 		return "-ERR [SYS/PERM] you have no INBOX here";
 	log_event(LOG_ERROR, "pop3.drop.failed", LOG_U64("conn", s->client.id), LOG_STR("user", id->user),
 	          LOG_FAULT(why));
+	client_report_cause(&s->client, CAUSE_STORE_FAILED);
 	return "-ERR [SYS/TEMP] the mail store has a problem";
 }
 
@@ -54,6 +55,7 @@ static bool has_inbox_moved(struct backend *b, struct bytes user)
 	return has;
 }
 
+/* Returns NULL, or a refusal that the caller must send next, because its cause has been reported. */
 static const char *open_maildrop(struct pop3_session *s, const struct pop3_ticket *ticket)
 {
 	const char *user = s->auth.line.identity.user, *refusal;
@@ -61,12 +63,15 @@ static const char *open_maildrop(struct pop3_session *s, const struct pop3_ticke
 	struct store_view *v;
 
 	/* Before the view is opened, which might have the copy that a move leaves behind. */
-	if (has_inbox_moved(s->backend, bytes_of(user)))
+	if (has_inbox_moved(s->backend, bytes_of(user))) {
+		client_report_cause(&s->client, CAUSE_MOVING);
 		return "-ERR [SYS/TEMP] your INBOX is being moved, try again later";
+	}
 	v = backend_view(s->backend, &why);
 	if (v == NULL) {
 		log_event(LOG_ERROR, "pop3.drop.failed", LOG_U64("conn", s->client.id), LOG_STR("user", user),
 		          LOG_FAULT(&why));
+		client_report_cause(&s->client, CAUSE_STORE_FAILED);
 		return "-ERR [SYS/TEMP] the mail store has a problem";
 	}
 	refusal = open_inbox(s, v, ticket, &why);

@@ -75,10 +75,12 @@ static void run_transaction_command(struct pop3_session *s, const struct pop3_co
 		                              .kind = SUSPECT_COMMAND,
 		                              .user = user,
 		                              .what = BYTES_LIT("POP3") };
-	if (suspect_is_left_out(s->client.suspect.key))
-		conn_write(s->client.conn, BYTES_LIT("-ERR [SYS/TEMP] this command " SUSPECT_REFUSAL "\r\n"));
-	else
+	if (!suspect_is_left_out(s->client.suspect.key)) {
 		pop3_transaction(s, cmd);
+		return;
+	}
+	client_report_cause(&s->client, CAUSE_SUSPECT);
+	pop3_reply(s, "-ERR [SYS/TEMP] this command " SUSPECT_REFUSAL);
 }
 
 static void on_command(struct line_session *line, struct bytes text)
@@ -201,6 +203,11 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	free(s);
 }
 
+static bool pop3_is_in_reply(const struct client *c)
+{
+	return ((const struct pop3_session *)c)->sending.has_begun;
+}
+
 static bool pop3_is_busy(const struct client *c)
 {
 	const unsigned state = ((const struct pop3_session *)c)->auth.line.state;
@@ -243,6 +250,7 @@ void pop3_session_accept(struct conn *conn, void *arg)
 	static const struct client_class class = {
 		.notice = notice,
 		.is_busy = pop3_is_busy,
+		.is_in_reply = pop3_is_in_reply,
 		.user = user,
 		.describe = describe_pop3,
 		.crash_reply = "-ERR [SYS/TEMP] the server has failed during this command\r\n",
@@ -260,14 +268,15 @@ void pop3_session_accept(struct conn *conn, void *arg)
 		                                 .logged_in = pop3_logged_in,
 		                                 .resume = resume };
 	struct backend *b = arg;
-	const struct line_server server = { b->cfg,
-		                            b->server,
-		                            b->login_service,
-		                            b->tls,
-		                            &b->counters.login_failures,
-		                            &b->counters.limits_hit,
-		                            &b->mail.inflight };
 	struct pop3_session *s = must_calloc(1, sizeof(*s));
+	const struct line_server server = { .config = b->cfg,
+		                            .name = b->server,
+		                            .login_service = b->login_service,
+		                            .tls = b->tls,
+		                            .login_failures = &b->counters.login_failures,
+		                            .limits_hit = &b->counters.limits_hit,
+		                            .inflight = &b->mail.inflight,
+		                            .wants_causes = &s->client.wants_causes };
 
 	s->client.class = &class;
 	s->reader = (struct body_reader){ .client = &s->client, .done = body_arrived, .arg = s };

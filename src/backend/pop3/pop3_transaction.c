@@ -5,11 +5,13 @@
 #include <assert.h>
 
 #include "acl.h"
+#include "alloc.h"
 #include "log.h"
 #include "mail_messages.h"
 #include "mime_line_ends.h"
 #include "names.h"
 #include "pop3_private.h"
+#include "released_texts.h"
 #include "session_account.h"
 #include "uidl.h"
 
@@ -103,7 +105,6 @@ static void send_totals(struct pop3_session *s)
 }
 
 #define POP3_TYPICAL_LINE 80
-#define POP3_ARCHIVE_ERROR "-ERR [SYS/TEMP] archived mail cannot be read now, try again later"
 
 /* It cannot be sent, or not to its end: then the connection ends, for no word would be taken for one. */
 static void fail_message(struct pop3_session *s, const char *text, const struct fault *why)
@@ -118,6 +119,24 @@ static void fail_message(struct pop3_session *s, const char *text, const struct 
 	}
 	end_sending(s);
 	pop3_reply(s, text);
+}
+
+static void defer_message(struct pop3_session *s, enum cause cause, const char *text, const struct fault *why)
+{
+	client_report_cause(&s->client, cause);
+	fail_message(s, text, why);
+}
+
+/* A frontend of 0.5.0 judges an error by its words. Cyrus's frontends do not send XRESUME. */
+static void defer_archived_message(struct pop3_session *s, const struct fault *why)
+{
+	static const char error[] = "-ERR [SYS/TEMP] archived mail cannot be read now, try again later";
+	const bool needs_hint = s->is_resumable && !s->client.wants_causes;
+	char *text = must_printf("%s%s", error,
+	                         needs_hint ? released_frontend_hint(fault_cause(why), bytes_of(error)) : "");
+
+	defer_message(s, fault_cause(why), text, NULL);
+	free(text);
 }
 
 /* client_told_fn */
@@ -150,9 +169,10 @@ static void send_piece(struct pop3_session *s)
 	} else if (result == BODY_GONE) {
 		fail_message(s, "-ERR the message was removed meanwhile", NULL);
 	} else if (result == BODY_UNAVAILABLE) {
-		fail_message(s, POP3_ARCHIVE_ERROR, NULL);
+		defer_archived_message(s, &why);
 	} else if (result == BODY_DAMAGED || result == BODY_FAILED) {
-		fail_message(s, "-ERR [SYS/TEMP] the message cannot be read", &why);
+		defer_message(s, result == BODY_DAMAGED ? CAUSE_DAMAGED : CAUSE_STORE_FAILED,
+		              "-ERR [SYS/TEMP] the message cannot be read", &why);
 	} else if (result == BODY_OK) {
 		bool is_over = pop3_message_add(&f->message, buffer_bytes(&piece), &out);
 
@@ -181,7 +201,7 @@ static void preload_message(struct pop3_session *s)
 
 	s->sending.needs_preload = result == BODY_PENDING;
 	if (result == BODY_UNAVAILABLE)
-		fail_message(s, POP3_ARCHIVE_ERROR, NULL);
+		defer_archived_message(s, &why);
 }
 
 /* Without a view the stored sizes are used. */
@@ -275,7 +295,7 @@ static void cmd_retr(struct pop3_session *s, const struct pop3_command *cmd)
 	if (result == BODY_GONE) {
 		fail_message(s, "-ERR the message was removed meanwhile", NULL);
 	} else if (result != BODY_OK) {
-		fail_message(s, "-ERR [SYS/TEMP] the mail store has a problem", &why);
+		defer_message(s, CAUSE_STORE_FAILED, "-ERR [SYS/TEMP] the mail store has a problem", &why);
 	} else {
 		/* A message of one piece is measured when it is sent. */
 		f->is_measured = f->is_measured || cmd->verb == POP3_TOP || f->body.size <= BODY_BLOCK;
@@ -356,10 +376,13 @@ static const char *update_text(const struct mail_result *r)
 static void updated(struct client *c, const struct mail_result *r)
 {
 	struct pop3_session *s = (struct pop3_session *)c;
+	const enum cause cause = store_result_cause(r->answer->result);
 
 	log_event(LOG_DEBUG, "pop3.update.done", LOG_U64("conn", c->id), LOG_STR("user", s->auth.line.identity.user),
 	          LOG_U64("lsn", r->answer->lsn), LOG_STR("result", store_result_name(r->answer->result)),
 	          LOG_U64("removed", r->answer->message_count));
+	if (cause != CAUSE_UNNAMED)
+		line_session_report_cause(&s->auth.line, cause);
 	/* A frontend asks the next master, where those that are gone already do no harm. */
 	line_session_end(&s->auth.line,
 	                 s->is_resumable && r->answer->result == STORE_NOT_MASTER ? NULL : update_text(r));

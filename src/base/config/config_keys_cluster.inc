@@ -24,7 +24,7 @@
 	{ "slow_member_copies", "B", CONFIG_NUMBER, "2", 1, 8, NULL, KEY_RELOAD | KEY_OF_SERVER,
 	  "Sound copies that must remain for a slow or flapping member to be kept out of the in-sync set; with 1, a pair gives up its second copy for speed" },
 	{ "failover_if_unserved", "B", CONFIG_SWITCH, "yes", 0, 0, NULL, KEY_RELOAD | KEY_OF_SERVER,
-	  "Take over from a master that most frontends [get no service from](status.md#when-the-role-moves)" },
+	  "Replace a master that gives the frontends [no service](status.md#when-the-role-moves), or is running out of room" },
 	{ "full_disk_grace_s", "B", CONFIG_NUMBER, "15", 0, 1ull << 32, NULL, KEY_RELOAD | KEY_OF_SERVER,
 	  "Seconds for which a master with a full disk warns before it drops kept mail [to make room](cluster.md#disk-space); a full replica keeps its copy for a third of that time; `roost setup` sets 900" },
 	{ "lease_ms", "B", CONFIG_NUMBER, "1000", 100, MS_MAX, NULL, KEY_RESTART | KEY_OF_SERVER,

@@ -4,4 +4,5 @@ layer_sources += files(
   'metric_page.c',
   'metric_table.c',
   'outcome_row.c',
+  'outcome_trend.c',
 )

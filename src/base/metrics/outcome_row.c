@@ -37,16 +37,16 @@ static bool is_recent_period(const struct outcome_period *p, uint64_t now_ms)
 }
 
 /* The user's place, or else the one that has been unused for longest. */
-static size_t place_of_user(const struct outcome_row *r, uint64_t user)
+static size_t place_of_user(const struct outcome_sample *sample, uint64_t user)
 {
 	size_t oldest = user % OUTCOME_USERS;
 
 	for (size_t way = 0; way < OUTCOME_WAYS; way++) {
 		const size_t i = (user + way) % OUTCOME_USERS;
 
-		if (r->users[i].user == user)
+		if (sample->users[i].user == user)
 			return i;
-		if (r->users[i].at_ms < r->users[oldest].at_ms)
+		if (sample->users[i].at_ms < sample->users[oldest].at_ms)
 			oldest = i;
 	}
 	return oldest;
@@ -54,17 +54,17 @@ static size_t place_of_user(const struct outcome_row *r, uint64_t user)
 
 /* On a busy site a user stays in the sample only briefly, so a trouble dates from the last gap between such outcomes.
  */
-static uint64_t start_of_series(const struct outcome_row *r, enum outcome outcome, uint64_t now_ms)
+static uint64_t start_of_series(const struct outcome_sample *sample, enum outcome outcome, uint64_t now_ms)
 {
-	const struct outcome_series *s = &r->series[severity_of(outcome)];
+	const struct outcome_series *s = &sample->series[severity_of(outcome)];
 
 	return now_ms < s->last_ms + OUTCOME_SERIES_GAP_MS ? s->first_ms : now_ms;
 }
 
-static void note_user_outcome(struct outcome_row *r, const struct outcome_event *e, enum outcome outcome,
+static void note_user_outcome(struct outcome_sample *sample, const struct outcome_event *e, enum outcome outcome,
                               uint64_t now_ms)
 {
-	struct outcome_user *u = &r->users[place_of_user(r, e->user)];
+	struct outcome_user *u = &sample->users[place_of_user(sample, e->user)];
 	const bool is_known = u->user == e->user && is_remembered(u, now_ms);
 
 	if (outcome == OUTCOME_IGNORED) {
@@ -84,8 +84,9 @@ static void note_user_outcome(struct outcome_row *r, const struct outcome_event 
 	if (is_known && u->outcome == OUTCOME_OVERDUE && outcome == OUTCOME_LATE)
 		u->repeats++;
 	else if (!is_known || severity_of(outcome) != severity_of(u->outcome))
-		*u = (struct outcome_user){ .user = e->user, .since_ms = start_of_series(r, outcome, now_ms) };
-	r->series[severity_of(outcome)] = (struct outcome_series){ start_of_series(r, outcome, now_ms), now_ms };
+		*u = (struct outcome_user){ .user = e->user, .since_ms = start_of_series(sample, outcome, now_ms) };
+	sample->series[severity_of(outcome)] = (struct outcome_series){ start_of_series(sample, outcome, now_ms),
+		                                                        now_ms };
 	u->repeats += outcome != OUTCOME_OVERDUE;
 	u->at_ms = now_ms;
 	u->kind = e->kind;
@@ -121,13 +122,14 @@ void outcome_row_add(struct outcome_row *r, const struct outcome_event *e, enum 
 		r->total.of[counter]++;
 		r->total.wait_ms += e->wait_ms;
 	}
-	note_user_outcome(r, e, outcome, now_ms);
+	note_user_outcome(&r->samples[OUTCOME_GROUP_ALL], e, outcome, now_ms);
+	if (e->is_write)
+		note_user_outcome(&r->samples[OUTCOME_GROUP_WRITES], e, outcome, now_ms);
 }
 
 void outcome_row_reset(struct outcome_row *r, uint64_t now_ms)
 {
-	memset(r->users, 0, sizeof(r->users));
-	memset(r->series, 0, sizeof(r->series));
+	memset(r->samples, 0, sizeof(r->samples));
 	r->reset_ms = now_ms;
 }
 
@@ -154,7 +156,8 @@ bool outcome_row_is_strained(const struct outcome_row *r, uint64_t now_ms)
 
 bool outcome_row_has_failed(const struct outcome_row *r, uint64_t user, uint64_t now_ms)
 {
-	const struct outcome_user *u = &r->users[place_of_user(r, user)];
+	const struct outcome_sample *sample = &r->samples[OUTCOME_GROUP_ALL];
+	const struct outcome_user *u = &sample->users[place_of_user(sample, user)];
 
 	return u->user == user && is_remembered(u, now_ms) && u->outcome >= OUTCOME_FAILED;
 }
@@ -169,12 +172,12 @@ struct user_tally {
 };
 
 /* On a quiet site, the window reaches back to the last two affected users. */
-static struct user_tally tally_users(const struct outcome_row *r, enum outcome severity, uint64_t now_ms)
+static struct user_tally tally_users(const struct outcome_sample *sample, enum outcome severity, uint64_t now_ms)
 {
 	struct user_tally t = { .since_ms = now_ms };
 	uint64_t second_ms = 0;
 
-	for (const struct outcome_user *u = r->users; u < r->users + OUTCOME_USERS; u++) {
+	for (const struct outcome_user *u = sample->users; u < sample->users + OUTCOME_USERS; u++) {
 		if (!is_remembered(u, now_ms) || u->outcome < severity)
 			continue;
 		t.remembered++;
@@ -183,7 +186,7 @@ static struct user_tally tally_users(const struct outcome_row *r, enum outcome s
 		t.latest_ms = MAX(t.latest_ms, u->at_ms);
 		t.since_ms = MIN(t.since_ms, u->since_ms);
 	}
-	for (const struct outcome_user *u = r->users; u < r->users + OUTCOME_USERS; u++) {
+	for (const struct outcome_user *u = sample->users; u < sample->users + OUTCOME_USERS; u++) {
 		if (!is_remembered(u, now_ms) ||
 		    (u->at_ms + OUTCOME_WINDOW_MS < now_ms && u->at_ms < (second_ms != 0 ? second_ms : t.latest_ms)))
 			continue;
@@ -206,10 +209,10 @@ static bool are_most_affected(const struct user_tally *t)
 	return t->affected > t->others && (t->affected > 1 || t->other_successes < MAX(t->repeats, 1));
 }
 
-struct outcome_verdict outcome_row_judge(const struct outcome_row *r, uint64_t now_ms)
+static struct outcome_verdict judge_sample(const struct outcome_sample *sample, uint64_t now_ms)
 {
-	const struct user_tally failed = tally_users(r, OUTCOME_FAILED, now_ms);
-	const struct user_tally late = tally_users(r, OUTCOME_LATE, now_ms);
+	const struct user_tally failed = tally_users(sample, OUTCOME_FAILED, now_ms);
+	const struct user_tally late = tally_users(sample, OUTCOME_LATE, now_ms);
 	const bool has_lasted = failed.latest_ms >= failed.since_ms + OUTCOME_LASTING_MS;
 	const bool is_current = now_ms < failed.latest_ms + OUTCOME_CURRENT_MS;
 	struct outcome_verdict v = { .users = failed.remembered, .since_ms = failed.since_ms };
@@ -229,6 +232,37 @@ struct outcome_verdict outcome_row_judge(const struct outcome_row *r, uint64_t n
 			                      .since_ms = late.since_ms };
 	}
 	return v;
+}
+
+struct outcome_verdict outcome_row_judge(const struct outcome_row *r, uint64_t now_ms)
+{
+	const struct outcome_verdict all = judge_sample(&r->samples[OUTCOME_GROUP_ALL], now_ms);
+	struct outcome_verdict writes = judge_sample(&r->samples[OUTCOME_GROUP_WRITES], now_ms);
+
+	if (!writes.blames_server)
+		return all;
+	/* A fault that only writes meet must not be denied by another frontend's readers. */
+	if (all.blames_server && all.users > writes.users)
+		return all;
+	writes.group = OUTCOME_GROUP_WRITES;
+	writes.state = MAX(all.state, OUTCOMES_PARTIAL);
+	return writes;
+}
+
+bool outcome_row_has_served(const struct outcome_row *r, enum outcome_group group, uint64_t since_ms, uint64_t now_ms)
+{
+	const struct outcome_user *users = r->samples[group].users;
+	unsigned served = 0, failed = 0;
+
+	for (const struct outcome_user *u = users; u < users + OUTCOME_USERS; u++) {
+		if (!is_remembered(u, now_ms) || u->at_ms < since_ms)
+			continue;
+		if (u->outcome < OUTCOME_FAILED)
+			served++;
+		else
+			failed++;
+	}
+	return served > 0 && served >= failed;
 }
 
 struct outcome_counts outcome_row_last_minute(const struct outcome_row *r, uint64_t now_ms)

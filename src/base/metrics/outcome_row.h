@@ -1,6 +1,7 @@
 /* outcome_row.h - what the recent requests for one service got, and whether its users are served. Pure.
  *
- * The verdict counts users and not requests, so that one busy client cannot outweigh the others.
+ * The verdict counts users and not requests, so that one busy client cannot outweigh the others. Users who store mail
+ * are also judged among themselves, so that readers cannot outweigh them.
  * docs/reference/status.md has the rules. */
 #ifndef ROOST_BASE_OUTCOME_ROW_H
 #define ROOST_BASE_OUTCOME_ROW_H
@@ -32,7 +33,10 @@ struct outcome_event {
 	uint32_t wait_ms; /* the longest time without progress */
 	uint16_t kind;    /* such as the command; only a success of the same kind ends a user's trouble */
 	bool is_bulk;     /* its work grows with the mailbox, so it may take longer */
+	bool is_write;    /* it stores mail, as a delivery does */
 };
+
+enum outcome_group { OUTCOME_GROUP_ALL, OUTCOME_GROUP_WRITES, OUTCOME_GROUPS };
 
 /* Zero-initialise. */
 struct outcome_row {
@@ -47,15 +51,17 @@ struct outcome_row {
 		struct outcome_counts counts;
 		uint32_t slowest_ms[2]; /* of the successes, by is_bulk */
 	} periods[OUTCOME_PERIODS];
-	struct outcome_series {
-		uint64_t first_ms, last_ms;
-	} series[OUTCOME_FAILED + 1];
-	struct outcome_user {
-		uint64_t user, at_ms, since_ms;
-		uint32_t repeats, other_successes;
-		uint16_t kind;
-		enum outcome outcome;
-	} users[OUTCOME_USERS];
+	struct outcome_sample {
+		struct outcome_series {
+			uint64_t first_ms, last_ms;
+		} series[OUTCOME_FAILED + 1];
+		struct outcome_user {
+			uint64_t user, at_ms, since_ms;
+			uint32_t repeats, other_successes;
+			uint16_t kind;
+			enum outcome outcome;
+		} users[OUTCOME_USERS];
+	} samples[OUTCOME_GROUPS];
 };
 
 enum outcome_state { OUTCOMES_OK, OUTCOMES_SLOW, OUTCOMES_PARTIAL, OUTCOMES_FAILING };
@@ -64,8 +70,9 @@ struct outcome_verdict {
 	enum outcome_state state;
 	unsigned users; /* at least so many are affected */
 	uint64_t since_ms;
-	bool blames_server; /* it is failing now, for several users, and not because of a limit */
-	bool is_silent;     /* most of them get no answer, as opposed to an error */
+	bool blames_server;       /* it is failing now, for several users, and not because of a limit */
+	bool is_silent;           /* most of them get no answer, as opposed to an error */
+	enum outcome_group group; /* the requests for which it is blamed */
 };
 
 /* OUTCOME_SERVED becomes OUTCOME_LATE by the event's wait. */
@@ -78,6 +85,8 @@ bool outcome_row_is_overdue(const struct outcome_row *r, const struct outcome_ev
 bool outcome_row_is_strained(const struct outcome_row *r, uint64_t now_ms);
 bool outcome_row_has_failed(const struct outcome_row *r, uint64_t user, uint64_t now_ms);
 struct outcome_verdict outcome_row_judge(const struct outcome_row *r, uint64_t now_ms);
+/* Whether users have been served in GROUP since SINCE_MS, and no more have failed. */
+bool outcome_row_has_served(const struct outcome_row *r, enum outcome_group group, uint64_t since_ms, uint64_t now_ms);
 struct outcome_counts outcome_row_last_minute(const struct outcome_row *r, uint64_t now_ms);
 
 void outcome_counts_add(struct outcome_counts *to, const struct outcome_counts *c);

@@ -13,6 +13,7 @@
 #include "names.h"
 #include "registry_link.h"
 #include "registry_source.h"
+#include "released_texts.h"
 
 #define ANSWER_MS 30000
 #define PATIENCE_MS 7000 /* daemons find a restarted directory within 5 s */
@@ -78,7 +79,8 @@ static bool check_accounts_kept(struct registry_remote *r, bool *is_old_r, struc
 				why, FAULT_TRANSIENT,
 				"no backend or frontend has connected to the mupdate server since it started, so its "
 				"accounts may be outdated; see `roost status`");
-		if (bytes_equal_str(answer, "no") || (bytes_equal_str(answer, "not yet") && waited > BRIEF_PATIENCE_MS))
+		if (bytes_equal_str(answer, "no") ||
+		    (released_text_is(answer, RELEASED_ACCOUNTS_NOT_YET) && waited > BRIEF_PATIENCE_MS))
 			break;
 		(void)poll(NULL, 0, PAUSE_MS);
 	}

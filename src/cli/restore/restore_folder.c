@@ -6,6 +6,7 @@
 
 #include "acl_words.h"
 #include "imap_writer.h"
+#include "released_texts.h"
 #include "restore_private.h"
 
 struct identifiers {
@@ -33,7 +34,7 @@ static void take_acl(void *arg, const struct imap_value *word)
 /* After SETACL was refused. The entry of a group that has been deleted would have no effect, and is left out. */
 static bool skip_unknown_group(struct restoring *r, const struct mailbox *box, struct bytes who)
 {
-	if (!imap_client_is_done(r->to) || !bytes_equal_str(r->to->response.text, ACL_NO_SUCH_GROUP))
+	if (!imap_client_is_done(r->to) || !released_text_is(r->to->response.text, RELEASED_NO_GROUP))
 		return false;
 	restore_note(r, box->name,
 	             arena_printf(&r->id.arena, "the rights of %.*s are not restored: " ACL_NO_SUCH_GROUP,

@@ -9,6 +9,7 @@
 #include "imap_response.h"
 #include "peer_link.h"
 #include "policy.h"
+#include "released_texts.h"
 #include "ticket_store.h"
 
 /* More is not looked at. */
@@ -65,11 +66,17 @@ static enum imap_login_result authenticate(struct imap_login *g, struct conn *c,
 static enum imap_login_result on_greeting(struct imap_login *g, struct conn *c, const struct imap_response *r,
                                           const char **why_r)
 {
-	if (bytes_ends(r->rest, BYTES_LIT("is not in privileged_networks")))
+	if (released_text_is(r->rest, RELEASED_NOT_PRIVILEGED))
 		return fail(why_r, "its privileged_networks does not have this host's address");
-	if (!r->is_untagged || !bytes_equal_nocase_str(r->word, "OK"))
+	if (bytes_equal_nocase_str(r->word, "BYE")) {
+		const enum cause cause = cause_of_error(&g->report, r->text);
+
+		g->refusal = cause_scope(cause);
 		return fail(why_r,
-		            bytes_equal_nocase_str(r->word, "BYE") ? "it is not the master" : "it does not greet");
+		            cause == CAUSE_CONNECTION_LIMIT ? "it has too many connections" : "it is not the master");
+	}
+	if (!r->is_untagged || !bytes_equal_nocase_str(r->word, "OK"))
+		return fail(why_r, "it does not greet");
 	g->refuses_plain = bytes_search(r->code, BYTES_LIT("AUTH=")) < r->code.n &&
 	                   bytes_search(r->code, BYTES_LIT("AUTH=PLAIN")) == r->code.n;
 	if (g->position != NULL)
@@ -116,8 +123,9 @@ static enum imap_login_result on_auth(struct imap_login *g, struct conn *c, cons
 			send_base64(c, "", buffer_bytes(&out));
 	} else if (bytes_equal_str(r->tag, "FA") && bytes_equal_nocase_str(r->code, "UNAVAILABLE")) {
 		/* Nothing is wrong with the account. */
-		result = fail(why_r,
-		              ticket_store_refused(g->as.ticket, r->text, "it is not the master, or has a problem"));
+		g->refusal = cause_scope_of_error(&g->report, r->text);
+		result = fail(why_r, ticket_store_refused(g->as.ticket, cause_of_error(&g->report, r->text),
+		                                          "it is not the master, or has a problem"));
 	} else if (bytes_equal_str(r->tag, "FA") && !bytes_equal_nocase_str(r->word, "OK")) {
 		g->is_refused = true;
 		g->on_refused(g, r->rest);
@@ -138,6 +146,8 @@ enum imap_login_result imap_login_line(struct imap_login *g, struct conn *c, str
 {
 	struct imap_response r;
 
+	if (cause_line_read(&g->report, line))
+		return IMAP_LOGIN_MORE;
 	if (!imap_response_parse(line, &r))
 		return fail(why_r, "what it says is not IMAP");
 	if (r.is_untagged && bytes_equal_nocase_str(r.word, "BYE") && g->state != IMAP_LOGIN_GREETING)

@@ -6,6 +6,7 @@
 
 #include "backend_login.h"
 #include "buffer.h"
+#include "cause_line.h"
 #include "config.h"
 #include "conn.h"
 #include "imap_reader.h"
@@ -31,7 +32,9 @@ struct imap_login {
 	/* Learns whether the backend accepts positions, and sends the first one before the login. May be NULL. */
 	struct position_sender *position;
 	enum imap_login_state state;
-	bool is_refused;    /* ON_REFUSED has been called */
+	struct cause_report report;
+	enum cause_scope refusal; /* of a temporary error with which the login has failed */
+	bool is_refused;          /* ON_REFUSED has been called */
 	bool refuses_plain; /* the greeting names mechanisms, and PLAIN is not one of them: true until TLS is there */
 	struct sasl_client *sasl;
 	struct imap_collector input; /* for imap_login_read() */

@@ -61,6 +61,8 @@ struct user_job_line {
 #define MUPDATE_LEVEL_ATTEMPTS 7
 #define MUPDATE_LEVEL_FAILED_REPORTS 7
 #define MUPDATE_LEVEL_COMPLAINTS 8
+#define MUPDATE_LEVEL_VOTES 9
+#define MUPDATE_LEVEL_REASONS 9
 
 /* Told without being asked; NULL where not wanted. Bytes are lent during the call. */
 struct mupdate_client_events {

@@ -157,7 +157,7 @@ void client_pushed_line(struct mupdate_client *c, const struct mupdate_line *lin
 	} else if (bytes_equal_str(line->word, "XPROMOTE") && line->count == 2) {
 		if (e->on_promote != NULL)
 			e->on_promote(c->o.arg, a[0], a[1]);
-	} else if (bytes_equal_str(line->word, "XUNSERVED")) {
+	} else if (bytes_equal_str(line->word, "XUNSERVED") || bytes_equal_str(line->word, "XVOTE")) {
 		struct complaint complaint;
 
 		if (e->on_complaint != NULL && complaint_read(line, &complaint) && complaint.frontends > 0)

@@ -8,16 +8,28 @@
 #define POSITION_PREFIX "* XPOSITION "
 #define MAX_POSITION_LINE (sizeof(POSITION_PREFIX "18446744073709551615\r\n") - 1)
 
-void position_line_send(struct position_sender *s, struct conn *c)
+static void write_position_line(struct conn *c, uint64_t position)
 {
-	const uint64_t position = s->is_offered ? registry_position() : 0;
 	char line[MAX_POSITION_LINE + 1];
 
+	(void)snprintf(line, sizeof(line), POSITION_PREFIX "%llu\r\n", (unsigned long long)position);
+	conn_write(c, bytes_of(line));
+}
+
+void position_line_send(struct position_sender *s, struct conn *c)
+{
+	uint64_t position;
+
+	if (!s->is_offered)
+		return;
+	if (s->wants_causes)
+		write_position_line(c, POSITION_FOR_CAUSES);
+	s->wants_causes = false;
+	position = registry_position();
 	if (position <= s->sent)
 		return;
 	s->sent = position;
-	(void)snprintf(line, sizeof(line), POSITION_PREFIX "%llu\r\n", (unsigned long long)position);
-	conn_write(c, bytes_of(line));
+	write_position_line(c, position);
 }
 
 enum position_line_result position_line_parse(struct bytes input, uint64_t *position_r, size_t *size_r)

@@ -1,16 +1,21 @@
 /* position_line.h - the line with which a frontend reports its position in the registry to a backend.
  *
  * The line is the same in IMAP, LMTP, POP3 and ManageSieve, and is a command in none of them. It precedes a request,
- * and has no reply. The backend reads no further until its own copy has reached the position (position_gate.h). */
+ * and has no reply. The backend reads no further until its own copy has reached the position (position_gate.h).
+ *
+ * The position 0 holds nothing back, and backends of 0.5.0 ignore it. It asks for causes (cause_line.h). */
 #ifndef ROOST_PEER_POSITION_LINE_H
 #define ROOST_PEER_POSITION_LINE_H
 
 #include "conn.h"
 #include "registry_position.h"
 
+#define POSITION_FOR_CAUSES 0
+
 /* The state of one connection. Zero-initialize. */
 struct position_sender {
-	bool is_offered; /* the backend has announced POSITION_CAPABILITY */
+	bool is_offered;   /* the backend has announced POSITION_CAPABILITY */
+	bool wants_causes; /* the request for them has yet to be sent */
 	uint64_t sent;
 };
 

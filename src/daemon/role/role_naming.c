@@ -100,11 +100,11 @@ static bool publish_rules(void *arg, struct registry_txn *t, struct fault *why)
 	json_t *own = registry_edit(t, NAMING_RECORDS, buffer_bytes(&naming.name));
 
 	(void)arg;
+	if (naming.role->class->kind == ROSTER_FRONTEND)
+		lookup_rules_write(t, own, config); /* first, because it notes whether the record is new */
 	if (naming_differs(own, config, NULL))
 		registry_set_flag(own, NAMING_CONFIRMED, false);
 	naming_write(own, config);
-	if (naming.role->class->kind == ROSTER_FRONTEND)
-		lookup_rules_write(t, own, config);
 	registry_set_text(own, NAMING_ORPHAN, naming_find_orphan(t, own));
 	registry_set_flag(own, NAMING_KNOWS_GROUPS_AND_DOMAINS, true);
 	registry_set_flag(own, NAMING_KNOWS_ACCESS_RULES, true);

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cause_line.h"
 #include "clock.h"
 #include "login_door.h"
 #include "loop_step.h"
@@ -41,6 +42,12 @@ void line_session_reply(struct line_session *s, const char *text)
 {
 	conn_write(s->conn, bytes_of(text));
 	conn_write(s->conn, BYTES_LIT("\r\n"));
+}
+
+void line_session_report_cause(struct line_session *s, enum cause cause)
+{
+	if (s->server.wants_causes != NULL && *s->server.wants_causes && s->state != LINE_ENDING)
+		cause_line_send(s->conn, CAUSE_LINE_ERROR, cause);
 }
 
 static void reply_formatted(struct line_session *s, const char *fmt, va_list ap)
@@ -126,6 +133,8 @@ void line_session_login(struct line_session *s, enum login_result result)
 	}
 	if (result == LOGIN_REFUSED)
 		(void)atomic_fetch_add(s->server.login_failures, 1);
+	if (result == LOGIN_UNAVAILABLE || result == LOGIN_TOO_MANY)
+		line_session_report_cause(s, s->login.cause);
 	text = s->class->login_texts[result];
 	if (result == LOGIN_REFUSED && s->class->login_closed != NULL && login_door_is_closed(&s->login))
 		text = s->class->login_closed;

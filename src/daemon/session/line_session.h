@@ -56,6 +56,7 @@ struct line_server {
 	atomic_uint_fast64_t *login_failures;
 	atomic_uint_fast64_t *limits_hit; /* counts lines that are too long; NULL: nobody does */
 	struct inflight *inflight;        /* NULL: the daemon has no memory budget */
+	const bool *wants_causes;         /* whether the client has asked for them (cause_line.h); NULL at a frontend */
 };
 
 struct line_session {
@@ -79,6 +80,8 @@ void line_session_enter(struct line_session *s, unsigned state);
 /* TEXT is ours: a whole reply without its line end. */
 void line_session_reply(struct line_session *s, const char *text);
 void line_session_replyf(struct line_session *s, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+/* The next reply is a temporary error with CAUSE. */
+void line_session_report_cause(struct line_session *s, enum cause cause);
 /* Reply, and count an error; the session ends if that is one too many. */
 void line_session_refuse(struct line_session *s, const char *text);
 void line_session_refusef(struct line_session *s, const char *fmt, ...) __attribute__((format(printf, 2, 3)));

@@ -204,6 +204,8 @@ static void front_take_line(struct managesieve_front *f, size_t size)
 	if (f->refusal == NULL && size > CONN_SMALL_INPUT && !conn_charge(f->line.conn, &f->share, size))
 		f->no_room = f->share.refusal;
 	if (f->no_room != NULL)
+		line_session_report_cause(&f->line, inflight_cause(f->no_room));
+	if (f->no_room != NULL)
 		line_session_refusef(&f->line, "NO (TRYLATER) \"%s\"", f->no_room);
 	else if (f->refusal != NULL)
 		line_session_refuse(&f->line, f->refusal);

@@ -3,6 +3,7 @@ layer_sources += files(
   'imap_input.c',
   'line_session.c',
   'lmtp_commands.c',
+  'lmtp_turn.c',
   'managesieve_front.c',
   'pop3_auth.c',
 )

@@ -180,6 +180,19 @@ static void examine_sync(struct event_round *r, const struct server *s, const st
 	                                                is_in_sync ? "in" : "no longer in") } });
 }
 
+/* Only the mupdate server to which the new master is connected knows the reason. */
+static void examine_relief(struct event_round *r, const struct server *s, const char *record)
+{
+	if (s->relief == NULL || strtoull(recorded_value(r, record, "relief"), NULL, 10) >= s->relief_epoch)
+		return;
+	add_finding(r, (struct finding){ record,
+	                                 "relief",
+	                                 arena_printf(&r->arena, "%" PRIu64, s->relief_epoch),
+	                                 s->relief_epoch,
+	                                 { 0, "master_relieved", true, s->name, s->name,
+	                                   arena_str(&r->arena, bytes_of(s->relief)) } });
+}
+
 static void examine_server(struct event_round *r, const struct server *s)
 {
 	const char *record = arena_printf(&r->arena, "server/%s", s->name);
@@ -196,6 +209,7 @@ static void examine_server(struct event_round *r, const struct server *s)
 	                                 s->master,
 	                                 s->epoch,
 	                                 { 0, "master_changed", false, s->name, s->name, text } });
+	examine_relief(r, s, record);
 	LIST_EACH(at, &s->members)
 	{
 		if (!s->is_foreign)

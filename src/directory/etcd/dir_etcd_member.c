@@ -22,6 +22,7 @@
 #include "file.h"
 #include "log.h"
 #include "net_address.h"
+#include "released_texts.h"
 #include "thread.h"
 
 #define SCHEME "https://"
@@ -167,7 +168,7 @@ static bool announces_no_data(const struct etcd_member *m)
 	                                                                             .idle_timeout_ms = GREETING_MS });
 	struct buffer line = { 0 };
 	const bool is_empty = client_stream_read_line(s, sizeof(EMPTY_GREETING), &line, NULL) &&
-	                      bytes_equal_str(buffer_bytes(&line), EMPTY_GREETING);
+	                      released_text_is(buffer_bytes(&line), RELEASED_EMPTY_MEMBER);
 
 	buffer_fini(&line);
 	client_stream_free(&s);

@@ -6,10 +6,13 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "clock.h"
 #include "list.h"
 #include "thread.h"
 
 #define BATCH_MAX 4096
+#define LATE_WRITE_MS 1000
+#define LATE_WRITE_REMEMBERED_MS 10000
 
 struct dir_writer {
 	write_batch_fn *batch;
@@ -24,6 +27,9 @@ struct dir_writer {
 	pthread_cond_t wake;
 	struct dir_change *first, **last;
 	struct list undelivered; /* batches on their way to the loop */
+	uint64_t queued_ms;      /* when the oldest change of the queue was submitted; 0: there is none */
+	uint64_t taken_ms;       /* the same for the batch that is being written */
+	uint64_t late_ms;        /* when a late batch has last ended */
 	bool is_stopping;
 };
 
@@ -62,6 +68,23 @@ void dir_writer_count(struct dir_writer *w, uint64_t commits)
 	(void)atomic_fetch_add(&w->commits, commits);
 }
 
+static bool has_waited_long(uint64_t since_ms)
+{
+	return since_ms != 0 && clock_mono_ms() >= since_ms + LATE_WRITE_MS;
+}
+
+bool dir_writer_is_late(struct dir_writer *w)
+{
+	bool is_late;
+
+	(void)pthread_mutex_lock(&w->lock);
+	is_late = has_waited_long(w->queued_ms) || has_waited_long(w->taken_ms);
+	if (w->late_ms != 0 && clock_mono_ms() < w->late_ms + LATE_WRITE_REMEMBERED_MS)
+		is_late = true;
+	(void)pthread_mutex_unlock(&w->lock);
+	return is_late;
+}
+
 /* Take up to BATCH_MAX waiting changes; NULL: stop. */
 static struct dir_change *take(struct dir_writer *w)
 {
@@ -69,8 +92,12 @@ static struct dir_change *take(struct dir_writer *w)
 	struct dir_change *last;
 
 	(void)pthread_mutex_lock(&w->lock);
+	if (has_waited_long(w->taken_ms))
+		w->late_ms = clock_mono_ms();
+	w->taken_ms = 0;
 	while (w->first == NULL && !w->is_stopping)
 		(void)pthread_cond_wait(&w->wake, &w->lock);
+	w->taken_ms = w->queued_ms;
 	first = last = w->first;
 	for (size_t n = 1; last != NULL && last->next != NULL && n < BATCH_MAX; n++)
 		last = last->next;
@@ -80,6 +107,8 @@ static struct dir_change *take(struct dir_writer *w)
 		if (w->first == NULL)
 			w->last = &w->first;
 	}
+	if (w->first == NULL)
+		w->queued_ms = 0;
 	(void)pthread_mutex_unlock(&w->lock);
 	return first;
 }
@@ -121,6 +150,8 @@ struct dir_writer *dir_writer_start(write_batch_fn *batch, void *batch_arg, stru
 void dir_writer_submit(struct dir_writer *w, struct dir_change *c)
 {
 	(void)pthread_mutex_lock(&w->lock);
+	if (w->first == NULL && c != NULL)
+		w->queued_ms = clock_mono_ms();
 	for (*w->last = c; c != NULL; c = c->next)
 		w->last = &c->next;
 	(void)pthread_cond_signal(&w->wake);

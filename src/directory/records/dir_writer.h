@@ -26,6 +26,8 @@ void dir_writer_count(struct dir_writer *w, uint64_t commits);
 /* Finish what was given, end the thread and free. Sets *W to NULL; NULL is allowed. Posts to the loop may still come.
  */
 void dir_writer_stop(struct dir_writer **w);
+/* Whether a change has waited for a second, now or in the last ten. Any thread. */
+bool dir_writer_is_late(struct dir_writer *w);
 /* Durable commits, and changes in them, since the start. Any thread. */
 void dir_writer_counts(const struct dir_writer *w, uint64_t *commits_r, uint64_t *changes_r);
 

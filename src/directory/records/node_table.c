@@ -39,6 +39,7 @@ static void server_free(struct server *s)
 	free(s->name);
 	free(s->master);
 	free(s->in_sync);
+	free(s->relief);
 	free(s);
 }
 

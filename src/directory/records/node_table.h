@@ -54,6 +54,9 @@ struct server {
 	bool is_awaited, is_unheard;
 	bool is_lost; /* it has been awaited since this process found the store empty, which no member can bring about
 	               */
+	/* For the history: why a master that still ran was last replaced, and in which term; or NULL. */
+	char *relief;
+	uint64_t relief_epoch;
 };
 
 struct node_table {

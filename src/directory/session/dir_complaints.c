@@ -1,6 +1,10 @@
 /* dir_complaints.c - checks complaints against the server's term, and forwards them. */
 #include "dir_complaints.h"
 
+#include <stdlib.h>
+#include <string.h>
+
+#include "alloc.h"
 #include "dir_presence.h"
 
 /* NULL unless MEMBER could take over in that term. */
@@ -20,6 +24,10 @@ bool dir_complaints_announce(struct directory *d, struct complaint c)
 
 	if (find_relievable(d, c.server, c.epoch, c.partner) == NULL)
 		return false;
+	/* The requests may be waiting for this directory. A master would also stop serving while its successor's term
+	 * waits to be written. */
+	if (c.is_silent && d->writer != NULL && dir_writer_is_late(d->writer))
+		return false;
 	c.frontends = 0;
 	MAP_EACH (entry, &d->nodes.fronts)
 		c.frontends += ((const struct node *)entry.value)->session != 0;
@@ -34,14 +42,14 @@ void dir_complaints_receive(struct dir_session *s, const struct mupdate_line *li
 	struct complaint c;
 
 	if (!complaint_read(line, &c)) {
-		dir_answer(s, line->tag, "BAD", "the epoch is not a number");
+		dir_answer(s, line->tag, "BAD", "an argument is not a number");
 		return;
 	}
 	c.frontend = bytes_of(s->front);
 	if (s->front == NULL) {
 		dir_answer(s, line->tag, "NO", "only a registered frontend may report that");
 	} else if (!dir_complaints_announce(s->dir, c)) {
-		dir_answer(s, line->tag, "NO", "that member cannot take over in that term");
+		dir_answer(s, line->tag, "NO", "that member cannot take over in that term, or not now");
 	} else {
 		dir_presence_complain(s->dir, &c);
 		dir_answer(s, line->tag, "OK", "passed on");
@@ -61,4 +69,38 @@ void dir_complaints_relieve(struct dir_session *s, const struct mupdate_line *li
 		dir_answer(s, line->tag, "NO", "the master is not connected");
 	else
 		dir_answer(s, line->tag, "OK", "passed on");
+}
+
+static const char *relief_reason_text(struct bytes reason)
+{
+	if (bytes_equal_str(reason, "unserved"))
+		return "it did not serve its users";
+	if (bytes_equal_str(reason, "no_room"))
+		return "its disk was nearly full";
+	if (bytes_equal_str(reason, "slow"))
+		return "it was slow";
+	return "it had a fault";
+}
+
+void dir_complaints_note_relief(struct dir_session *s, const struct mupdate_line *line)
+{
+	struct server *server = s->has_joined ? node_table_server(&s->dir->nodes, bytes_of(s->server), false) : NULL;
+	const struct member *former;
+	uint64_t epoch;
+
+	if (server == NULL || strcmp(server->master, s->member) != 0) {
+		dir_answer(s, line->tag, "NO", "only the master may report that");
+		return;
+	}
+	former = server_member(server, line->args[1], false);
+	if (former == NULL || !bytes_to_u64(line->args[0], server->epoch, &epoch)) {
+		dir_answer(s, line->tag, "NO", "the server has no such term or member");
+		return;
+	}
+	free(server->relief);
+	server->relief = must_printf("%s has lost the role to %s because %s", former->node.name, s->member,
+	                             relief_reason_text(line->args[2]));
+	server->relief_epoch = epoch;
+	dir_status_changed(s->dir);
+	dir_answer(s, line->tag, "OK", "noted");
 }

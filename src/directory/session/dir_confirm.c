@@ -12,6 +12,7 @@
 #include "clock.h"
 #include "confirmation_line.h"
 #include "dir_registry.h"
+#include "log.h"
 #include "net_address.h"
 #include "test_points.h"
 #include "user_name.h"
@@ -136,6 +137,24 @@ static void answer_confirm_wait(struct confirm_wait *w, bool has_all_answers)
 	dir_session_resume(s);
 }
 
+/* A session without a name, such as a login process's, has no pulse. If it is frozen, each change would wait for it and
+ * then fail. By now its lease has ended (registry_sync.c), so it knows that its copy is old if it continues. */
+static void drop_frozen_followers(uint64_t now_ms)
+{
+	struct dir_session *s;
+
+	for (struct map_iter it = { 0 }; (s = dir_registry_next_follower(&it)) != NULL;) {
+		if (s->has_joined || s->front != NULL || s->registry_asked_ms == 0)
+			continue;
+		if (now_ms < s->registry_asked_ms + conn_daemon_patience() * 3 / 2)
+			continue;
+		log_event(LOG_WARNING, "directory.session.silent", LOG_U64("conn", s->id), LOG_STR("name", s->account),
+		          LOG_STR("peer", conn_peer(s->conn)));
+		s->follows_registry = false;
+		conn_abort(s->conn);
+	}
+}
+
 static void check_confirm_wait(void *arg)
 {
 	struct confirm_wait *w = arg;
@@ -143,6 +162,7 @@ static void check_confirm_wait(void *arg)
 	struct map_iter it = { 0 };
 	const struct dir_session *s;
 
+	drop_frozen_followers(now_ms);
 	while ((s = dir_registry_next_follower(&it)) != NULL && !owes_answer(s, w))
 		continue;
 	if (s != NULL && now_ms < w->until_ms)
@@ -182,8 +202,11 @@ void dir_confirm_wait(struct dir_session *s, const struct mupdate_line *line)
 	buffer_add(&w->tag, line->tag);
 	list_push(&confirm_waits, &w->in_list);
 	s->is_awaiting_registry = true;
-	for (struct map_iter it = { 0 }; (follower = dir_registry_next_follower(&it)) != NULL;)
+	for (struct map_iter it = { 0 }; (follower = dir_registry_next_follower(&it)) != NULL;) {
 		follower->registry_asked = w->number;
+		if (follower->registry_asked_ms == 0)
+			follower->registry_asked_ms = clock_mono_ms();
+	}
 	buffer_add_u64(&number, w->number);
 	dir_registry_push("XREGASK", buffer_bytes(&number));
 	buffer_fini(&number);

@@ -14,6 +14,7 @@
 #include "node_line.h"
 
 #define COMPLAINT_KEY "promote/unserved/"
+#define VOTE_KEY "promote/vote/"
 
 static void say(struct directory *d, struct buffer *key, struct buffer *value)
 {
@@ -102,12 +103,15 @@ void dir_presence_complain(struct directory *d, const struct complaint *c)
 
 	if (d->etcd == NULL)
 		return;
-	buffer_addf(&key, COMPLAINT_KEY "%.*s", BYTES_FMT(c->server));
+	buffer_addf(&key, "%s%.*s", c->stance == STANCE_COMPLAINS ? COMPLAINT_KEY : VOTE_KEY, BYTES_FMT(c->server));
 	buffer_add_bytes32(&value, dir_etcd_owner(d->etcd));
 	buffer_add_bytes32(&value, c->partner);
 	buffer_add_u64le(&value, c->epoch);
 	buffer_add_bytes32(&value, c->frontend);
 	buffer_add_u8(&value, c->is_silent);
+	buffer_add_u64le(&value, c->kinds);
+	buffer_add_u64le(&value, c->age_ms);
+	buffer_add_u8(&value, (uint8_t)c->stance);
 	say(d, &key, &value);
 }
 
@@ -115,13 +119,16 @@ static void read_shared_complaint(struct directory *d, struct bytes server, stru
 {
 	struct complaint c = { .server = server };
 	struct bytes writer;
-	uint8_t is_silent;
+	uint8_t is_silent, stance;
 
 	if (!cursor_bytes32(value, UINT16_MAX, &writer) || bytes_equal(writer, dir_etcd_owner(d->etcd)) ||
 	    !cursor_bytes32(value, UINT16_MAX, &c.partner) || !cursor_u64le(value, &c.epoch) ||
 	    !cursor_bytes32(value, UINT16_MAX, &c.frontend) || !cursor_u8(value, &is_silent))
 		return;
 	c.is_silent = is_silent != 0;
+	/* Earlier releases end the value here. */
+	if (cursor_u64le(value, &c.kinds) && cursor_u64le(value, &c.age_ms) && cursor_u8(value, &stance))
+		c.stance = stance < STANCE_OBJECTS ? (enum complaint_stance)stance : STANCE_OBJECTS;
 	(void)dir_complaints_announce(d, c);
 }
 
@@ -328,6 +335,9 @@ void dir_presence_heard(void *arg, struct presence *p)
 	} else if (bytes_starts(p->key, BYTES_LIT(COMPLAINT_KEY))) {
 		if (!is_gone)
 			read_shared_complaint(d, bytes_from(p->key, sizeof(COMPLAINT_KEY) - 1), &c);
+	} else if (bytes_starts(p->key, BYTES_LIT(VOTE_KEY))) {
+		if (!is_gone)
+			read_shared_complaint(d, bytes_from(p->key, sizeof(VOTE_KEY) - 1), &c);
 	} else if (bytes_starts(p->key, BYTES_LIT("promote/"))) {
 		/* Also one's own: the master may have come here meanwhile. */
 		if (!is_gone && cursor_bytes32(&c, UINT16_MAX, &owner))

@@ -186,6 +186,7 @@ struct dir_session {
 	bool is_awaiting_registry;               /* nothing else is taken */
 	bool has_unordered_put;                  /* an XREGPUT is running while other commands are served */
 	uint64_t registry_asked, registry_acked; /* numbers of XREGASK */
+	uint64_t registry_asked_ms;              /* when the first of them since its last input was sent; 0: none was */
 
 	size_t writes; /* with the writer */
 	size_t go_ahead_at;

@@ -214,6 +214,15 @@ static void stop_tick(struct local_member *m)
 		close_member(m);
 }
 
+int member_number(const struct local_member *m, struct bytes name)
+{
+	for (size_t i = 0; i < m->writers[0]->count; i++) {
+		if (bytes_equal_str(name, m->writers[0]->peers[i].name))
+			return (int)i;
+	}
+	return -1;
+}
+
 member_set_t member_successors(const struct local_member *m)
 {
 	member_set_t set = UINT32_MAX;

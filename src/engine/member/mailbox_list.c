@@ -21,6 +21,7 @@
 #include "log.h"
 #include "mailbox_list_private.h"
 #include "names.h"
+#include "released_texts.h"
 #include "store_view.h"
 #include "ticker.h"
 
@@ -75,7 +76,7 @@ static void compare_after_pause(struct mailbox_list *l)
 
 void mailbox_list_note_answer(struct mailbox_list *l, struct bytes text)
 {
-	if (!bytes_equal_str(text, MUPDATE_CANNOT_WRITE))
+	if (!released_text_is(text, RELEASED_DIRECTORY_CANNOT_WRITE))
 		return;
 	l->has_unstored = true;
 	compare_after_pause(l);

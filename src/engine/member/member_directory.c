@@ -19,6 +19,7 @@
 #include "member_term.h"
 #include "names_escape.h"
 #include "option_words.h"
+#include "released_texts.h"
 #include "store_view.h"
 
 static void on_up(void *arg, bool is_roost);
@@ -97,15 +98,15 @@ static void on_node(void *arg, const struct node_line *n)
 static void on_promote(void *arg, struct bytes server, struct bytes member)
 {
 	struct local_member *m = arg;
+	int number;
 
 	if (m->is_closed || !bytes_equal_nocase_str(server, m->server))
 		return;
-	for (size_t i = 0; i < m->writers[0]->count; i++) {
-		if (!bytes_equal_str(member, m->writers[0]->peers[i].name))
-			continue;
-		member_fitness_note_order(m, i);
-		member_term_promote(m, i);
-	}
+	number = member_number(m, member);
+	if (number < 0)
+		return;
+	member_fitness_note_order(m, (size_t)number);
+	member_term_promote(m, (size_t)number);
 }
 
 static void on_user_job(void *arg, const struct user_job_line *job)
@@ -135,7 +136,7 @@ static void command_answered(void *arg, enum mupdate_outcome outcome, struct byt
 	struct member_directory_request *r = arg;
 
 	r->outcome = outcome;
-	r->is_not_master = outcome == MUPDATE_OUTCOME_NO && bytes_equal_str(text, MUPDATE_NOT_MASTER);
+	r->is_not_master = outcome == MUPDATE_OUTCOME_NO && released_text_is(text, RELEASED_DIRECTORY_NOT_MASTER);
 	/* This does not tell what became of the same question when it was asked before. */
 	if ((r->is_not_master || bytes_starts(text, BYTES_LIT("[XOLD]"))) &&
 	    (r->verb == MEMBER_MOVE_COMMIT || r->verb == MEMBER_MOVE_THAW))

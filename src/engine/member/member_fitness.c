@@ -9,6 +9,7 @@
 #include "clock.h"
 #include "core_events.h"
 #include "cpu_time.h"
+#include "disk_space.h"
 #include "fitness.h"
 #include "json.h"
 #include "link.h"
@@ -23,6 +24,8 @@
 #define BUSY_MS_PER_S 250
 /* The partitions come to rest at different times, so the order to hand over is repeated for this long. */
 #define RELIEF_MS 20000
+/* A member that has lost the role to the frontends' complaints is no successor for this long. */
+#define DISTRUST_MS 3600000
 
 struct member_fitness {
 	struct fitness state;
@@ -33,7 +36,8 @@ struct member_fitness {
 	struct replica_avoidance avoidance; /* as the cores know it */
 	size_t successor;
 	uint64_t relief_until_ms; /* 0: no hand-over is under way */
-	uint64_t hand_overs;
+	enum yield_reason reason;
+	uint64_t hand_overs; /* because of slowness */
 
 	/* For other threads. */
 	atomic_bool needs_probes;
@@ -61,10 +65,12 @@ void member_fitness_free(struct local_member *m)
 
 static void send_timings(struct link *l)
 {
+	struct member_fitness *f = l->writer->member->fitness;
 	struct peer_message msg = { .type = MESSAGE_TIMINGS, .epoch = replica_epoch(l->writer->core) };
 	struct buffer body = { 0 };
 
-	fitness_write(&l->writer->member->fitness->state, &body);
+	f->state.members[f->state.self].report.yields = f->relief_until_ms != 0 ? f->reason : YIELD_NONE;
+	fitness_write(&f->state, &body);
 	msg.raw = buffer_bytes(&body);
 	link_send(l, &msg);
 	buffer_fini(&body);
@@ -101,6 +107,21 @@ void member_fitness_message(struct link *l, const struct peer_message *msg)
 
 /* Decisions. */
 
+static uint64_t room_margin(const struct local_member *m)
+{
+	return config_switch(m->o.config, "failover_if_unserved") ? disk_space_margin(m->writers[0]->partition) : 0;
+}
+
+static member_set_t distrusted_members(const struct local_member *m)
+{
+	const struct last_failover *last = &m->last_failover;
+	const int former = member_number(m, bytes_of(last->from));
+
+	if (!last_failover_was_unserved(last) || former < 0 || clock_mono_ms() >= last->at_ms + DISTRUST_MS)
+		return 0;
+	return (member_set_t)1 << former;
+}
+
 static struct fitness_facts gather_fitness_facts(const struct local_member *m)
 {
 	const struct writer *w = m->writers[0];
@@ -113,13 +134,14 @@ static struct fitness_facts gather_fitness_facts(const struct local_member *m)
 		                   .is_master = replica_role(w->core) == REPLICA_MASTER,
 		                   .in_sync = replica_in_sync(w->core),
 		                   .present = replica_present(w->core),
-		                   .excused = w->remote | replica_leaving(w->core) };
+		                   .excused = w->remote | replica_leaving(w->core),
+		                   .margin = room_margin(m) };
 
 	/* A master that stops is no copy, and needs a successor. */
 	if (m->departure.began_ms != 0)
 		x.copies++;
 	else if (member_has_joined(m) && m->promotion_due_ms == 0)
-		x.successors = member_successors(m);
+		x.successors = member_successors(m) & ~distrusted_members(m);
 	return x;
 }
 
@@ -141,16 +163,22 @@ static void give_avoidance(struct writer *w, const void *avoidance)
 	                                       .avoidance = *(const struct replica_avoidance *)avoidance });
 }
 
-static void begin_relief(struct local_member *m, size_t successor)
+static void note_relief(struct member_fitness *f, const struct fitness_advice *advice)
 {
-	struct member_fitness *f = m->fitness;
+	const struct fitness_member *own = &f->state.members[f->state.self];
 
-	log_event(LOG_WARNING, "driver.handover.slow", LOG_STR("member", f->state.names[successor]),
-	          LOG_STR("cause", fitness_cause_name(f->state.members[f->state.self].record.cause)));
-	f->hand_overs++;
-	f->successor = successor;
+	f->successor = (size_t)advice->successor;
+	f->reason = advice->reason;
 	f->relief_until_ms = f->facts.now_ms + RELIEF_MS;
-	member_term_promote(m, successor);
+	if (f->reason == YIELD_NO_ROOM) {
+		log_event(LOG_WARNING, "driver.handover.no_room", LOG_STR("member", f->state.names[f->successor]),
+		          LOG_U64("bytes", own->report.room),
+		          LOG_U64("member_bytes", f->state.members[f->successor].report.room));
+		return;
+	}
+	log_event(LOG_WARNING, "driver.handover.slow", LOG_STR("member", f->state.names[f->successor]),
+	          LOG_STR("cause", fitness_cause_name(own->record.cause)));
+	f->hand_overs++;
 }
 
 static void judge_fitness(struct local_member *m)
@@ -165,7 +193,7 @@ static void judge_fitness(struct local_member *m)
 	for (size_t i = 0; i < count; i++) {
 		before[i] = f->state.members[i].record;
 		if ((readmitted >> i & 1) != 0)
-			fitness_pardon(&f->state, i);
+			fitness_pardon(&f->state, i, room_margin(m));
 	}
 	f->facts = gather_fitness_facts(m);
 	advice = fitness_judge(&f->state, &f->facts);
@@ -174,6 +202,8 @@ static void judge_fitness(struct local_member *m)
 	has_enough_copies = (unsigned)__builtin_popcount(f->facts.in_sync) >= f->facts.copies;
 	atomic_store(&f->kept_out, has_enough_copies ? advice.avoided & ~f->facts.in_sync & f->facts.present : 0);
 	atomic_store(&f->needs_probes, fitness_needs_probes(&f->state));
+	if (advice.successor >= 0)
+		note_relief(f, &advice);
 	send_timings_to_followers(m->writers[0]); /* before a hand-over closes the connections */
 	if (advice.avoided != f->avoidance.members || advice.slow != f->avoidance.slow ||
 	    f->facts.copies != f->avoidance.copies) {
@@ -181,7 +211,7 @@ static void judge_fitness(struct local_member *m)
 		member_tell_all(m, give_avoidance, &f->avoidance, sizeof(f->avoidance));
 	}
 	if (advice.successor >= 0)
-		begin_relief(m, (size_t)advice.successor);
+		member_term_promote(m, f->successor);
 }
 
 static bool measure_load(struct member_fitness *f, uint64_t now_ms)
@@ -208,6 +238,7 @@ void member_fitness_round(struct local_member *m)
 		own.loop = timing_worst(own.loop, m->writers[i]->timings.loop_summary);
 	}
 	(void)pthread_mutex_unlock(&m->lock);
+	own.knows_room = disk_space_least_room(m, &own.room);
 	fitness_note_report(&f->state, f->state.self, &own, now_ms);
 	fitness_end_round(&f->state);
 	if (f->state.count > 1 && !m->is_closed)
@@ -238,7 +269,7 @@ void member_fitness_review(struct local_member *m)
 void member_fitness_note_order(struct local_member *m, size_t peer)
 {
 	m->fitness->relief_until_ms = 0;
-	fitness_pardon(&m->fitness->state, peer);
+	fitness_pardon(&m->fitness->state, peer, room_margin(m));
 	send_timings_to_followers(m->writers[0]);
 }
 
@@ -254,6 +285,20 @@ bool member_fitness_readmit(struct local_member *m, struct bytes name)
 		return true;
 	}
 	return false;
+}
+
+const char *member_fitness_yield_reason(const struct local_member *m, struct bytes master)
+{
+	const int number = member_number(m, master);
+
+	return number >= 0 ? yield_reason_name(m->fitness->state.members[number].report.yields) : "";
+}
+
+bool member_fitness_shares_lack_of_room(const struct local_member *m)
+{
+	const int master = replica_master(m->writers[0]->core);
+
+	return master >= 0 && fitness_shares_lack_of_room(&m->fitness->state, (size_t)master, room_margin(m));
 }
 
 bool member_fitness_needs_probes(const struct local_member *m)
@@ -300,6 +345,13 @@ void member_fitness_status(const struct local_member *m, struct buffer *to)
 	for (size_t i = 0; i < s->count; i++) {
 		if (s->members[i].answers.count > 0)
 			json_key_u64(to, s->names[i], typical_answer_ms(&s->members[i]));
+	}
+	buffer_add_u8(to, '}');
+	json_key(to, "room_bytes");
+	buffer_add_u8(to, '{');
+	for (size_t i = 0; i < s->count; i++) {
+		if (s->members[i].report.knows_room && s->members[i].report.room != UINT64_MAX)
+			json_key_u64(to, s->names[i], s->members[i].report.room);
 	}
 	buffer_add_u8(to, '}');
 	json_key(to, "slow_members");

@@ -67,6 +67,8 @@ void writer_report(struct writer *w, writer_fn *fn, const void *data, size_t siz
 void member_note_serving(struct writer *w, const void *serves);
 /* The members that every partition could hand over to now. */
 member_set_t member_successors(const struct local_member *m);
+/* The number of the member NAME, or -1. */
+int member_number(const struct local_member *m, struct bytes name);
 /* With each tick of the first writer. */
 void member_tick(struct local_member *m);
 

@@ -8,21 +8,42 @@
 #include "json.h"
 #include "log.h"
 #include "map.h"
+#include "member_fitness.h"
 #include "member_join.h"
 #include "member_private.h"
 
-static int number_of_member(const struct local_member *m, struct bytes name)
-{
-	for (size_t i = 0; i < m->writers[0]->count; i++) {
-		if (bytes_equal_str(name, m->writers[0]->peers[i].name))
-			return (int)i;
-	}
-	return -1;
-}
-
 void member_relief_note_term(struct local_member *m, uint64_t epoch, struct bytes master)
 {
-	relief_note_term(&m->relief, epoch, number_of_member(m, master), clock_mono_ms());
+	relief_note_term(&m->relief, epoch, member_number(m, master), clock_mono_ms());
+}
+
+static void report_relief(struct local_member *m, uint64_t epoch)
+{
+	const struct last_failover *last = &m->last_failover;
+	struct buffer number = { 0 };
+	struct bytes args[3];
+
+	if (mupdate_client_level(m->directory) < MUPDATE_LEVEL_REASONS)
+		return;
+	buffer_add_u64(&number, epoch);
+	args[0] = buffer_bytes(&number);
+	args[1] = bytes_of(last->from);
+	args[2] = bytes_of(last->reason);
+	(void)mupdate_client_send(m->directory, "XRELIEVED", args, 3, NULL, NULL, NULL);
+	buffer_fini(&number);
+}
+
+void member_relief_note_master(struct local_member *m, uint64_t epoch, struct bytes master)
+{
+	struct last_failover *last = &m->last_failover;
+	const char *reason = member_fitness_yield_reason(m, bytes_of(last->to));
+
+	if (reason[0] == '\0' && relief_is_under_way(&m->relief, clock_mono_ms()))
+		reason = LAST_FAILOVER_UNSERVED;
+	if (!last_failover_note(last, &m->ballot, m->name, master, reason))
+		return;
+	if (last->reason != NULL)
+		report_relief(m, epoch);
 }
 
 static struct relief_facts gather_relief_facts(struct local_member *m)
@@ -65,6 +86,9 @@ static void depose_master(struct writer *w, const void *epoch)
 
 void member_relief_note_complaint(void *arg, const struct complaint *c)
 {
+	static const enum relief_stance stances[] = { [STANCE_COMPLAINS] = RELIEF_COMPLAINS,
+		                                      [STANCE_ABSTAINS] = RELIEF_ABSTAINS,
+		                                      [STANCE_OBJECTS] = RELIEF_OBJECTS };
 	struct local_member *m = arg;
 	struct relief_complaint vote;
 	struct relief_facts facts;
@@ -73,9 +97,14 @@ void member_relief_note_complaint(void *arg, const struct complaint *c)
 		return;
 	vote = (struct relief_complaint){ .frontend = map_hash(c->frontend),
 		                          .frontends = c->frontends,
-		                          .partner = (size_t)number_of_member(m, c->partner),
-		                          .is_silent = c->is_silent };
+		                          .partner = (size_t)member_number(m, c->partner),
+		                          .is_silent = c->is_silent,
+		                          .stance = stances[c->stance],
+		                          .is_only_of_probes = complaint_is_only_of_probes(c->kinds),
+		                          .kinds = c->kinds };
 	facts = gather_relief_facts(m);
+	if (c->kinds != 0 && (c->kinds & ~COMPLAINT_STORING) == 0)
+		facts.shares_cause = member_fitness_shares_lack_of_room(m);
 	switch (relief_note_complaint(&m->relief, &vote, &facts)) {
 	case RELIEF_ASK:
 		ask_for_relief(m, c);

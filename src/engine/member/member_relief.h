@@ -7,6 +7,8 @@
 
 struct local_member;
 
+/* The directory names MASTER. Notes why it has changed, and reports that. Before member_relief_note_term(). */
+void member_relief_note_master(struct local_member *m, uint64_t epoch, struct bytes master);
 /* The directory has reported the server's configuration. */
 void member_relief_note_term(struct local_member *m, uint64_t epoch, struct bytes master);
 /* The on_complaint() of the directory's client. ARG is the member. */

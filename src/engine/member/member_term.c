@@ -9,6 +9,7 @@
 #include "member_fitness.h"
 #include "member_join.h"
 #include "member_private.h"
+#include "member_relief.h"
 #include "member_status.h"
 #include "snapshot_receive.h"
 #include "ticker.h"
@@ -201,8 +202,7 @@ void member_term_roll_call(struct local_member *m, uint64_t epoch, struct bytes 
 
 void member_term_told(struct local_member *m, uint64_t epoch, struct bytes master, struct bytes in_sync)
 {
-	last_failover_note(&m->last_failover, &m->ballot, m->name, master,
-	                   relief_is_under_way(&m->relief, clock_mono_ms()));
+	member_relief_note_master(m, epoch, master);
 	member_status_refresh(m->writers[0]); /* before the role changes, which the status reads directly */
 	tell_term(m, EVENT_CONFIG, epoch, master, in_sync);
 	if (m->is_answer_lost && m->ballot.asked.epoch < epoch) {

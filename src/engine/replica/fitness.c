@@ -14,6 +14,7 @@
 #define DROP_FORGIVEN_MS 300000
 #define PARDON_MS 600000
 #define HAND_OVER_FIRST_GAP_MS 300000u
+#define HAND_OVER_FIRST_ROOM_GAP_MS 60000u
 #define HAND_OVER_DOUBLINGS 8
 #define HAND_OVERS_FORGOTTEN_MS (48 * 3600000u)
 
@@ -272,24 +273,91 @@ static member_set_t slow_members(const struct fitness *f, const struct fitness_f
 	return set;
 }
 
-static bool is_hand_over_allowed(const struct fitness *f)
+static bool is_hand_over_allowed(const struct fitness *f, uint32_t first_gap_ms)
 {
 	const uint32_t doublings = f->hand_overs <= HAND_OVER_DOUBLINGS ? count_down(f->hand_overs, 1)
 	                                                                : HAND_OVER_DOUBLINGS;
 
-	return f->hand_overs == 0 || f->hand_over_age_ms >= HAND_OVER_FIRST_GAP_MS << doublings;
+	return f->hand_overs == 0 || f->hand_over_age_ms >= first_gap_ms << doublings;
 }
 
-static int choose_successor(struct fitness *f, const struct fitness_facts *x)
+static bool is_short_of_room(const struct fitness *f, size_t i, uint64_t margin)
+{
+	return f->members[i].report.knows_room && f->members[i].report.room < margin;
+}
+
+bool fitness_shares_lack_of_room(const struct fitness *f, size_t member, uint64_t margin)
+{
+	const struct fitness_report *other = &f->members[member].report;
+
+	return other->knows_room && other->room == 0 && is_short_of_room(f, f->self, margin);
+}
+
+/* Whether member I is short of room, and has less of it than this one. */
+static bool is_shorter_of_room(const struct fitness *f, size_t i, uint64_t margin)
+{
+	return is_short_of_room(f, i, margin) && f->members[i].report.room < f->members[f->self].report.room;
+}
+
+static int choose_faster_member(const struct fitness *f, const struct fitness_facts *x)
 {
 	const struct fitness_record *own = &f->members[f->self].record;
 	const member_set_t candidates = sound_copies(f, x) & x->successors;
 
-	if (own->cause == SLOW_NONE || own->pardon_ms > 0 || candidates == 0 || !is_hand_over_allowed(f))
+	if (own->cause == SLOW_NONE || own->pardon_ms > 0 || !is_hand_over_allowed(f, HAND_OVER_FIRST_GAP_MS))
 		return -1;
+	for (size_t i = 0; i < f->count; i++) {
+		if (set_has(candidates, i) && !is_shorter_of_room(f, i, x->margin))
+			return (int)i;
+	}
+	return -1;
+}
+
+/* A slow member is better than none, but is chosen last. */
+static bool is_better_successor(const struct fitness_member *a, const struct fitness_member *b)
+{
+	if ((a->record.cause == SLOW_NONE) != (b->record.cause == SLOW_NONE))
+		return a->record.cause == SLOW_NONE;
+	return a->report.room > b->report.room;
+}
+
+/* A replica holds fewer reserves, so on equal disks it has more room, but by less than the margin. */
+static int choose_roomier_member(const struct fitness *f, const struct fitness_facts *x)
+{
+	const struct fitness_member *own = &f->members[f->self];
+	int best = -1;
+
+	if (!is_short_of_room(f, f->self, x->margin) || !is_hand_over_allowed(f, HAND_OVER_FIRST_ROOM_GAP_MS))
+		return -1;
+	if (own->record.pardon_ms > 0 && own->report.room > 0)
+		return -1;
+	for (size_t i = 0; i < f->count; i++) {
+		const struct fitness_member *m = &f->members[i];
+
+		if (!set_has(x->successors, i) || !is_comparable(f, x, i) || !m->report.knows_room)
+			continue;
+		if (m->report.room < own->report.room + x->margin)
+			continue;
+		if (best < 0 || is_better_successor(m, &f->members[best]))
+			best = (int)i;
+	}
+	return best;
+}
+
+static void choose_successor(struct fitness *f, const struct fitness_facts *x, struct fitness_advice *advice)
+{
+	advice->reason = YIELD_NO_ROOM;
+	advice->successor = choose_roomier_member(f, x);
+	if (advice->successor < 0) {
+		advice->reason = YIELD_SLOW;
+		advice->successor = choose_faster_member(f, x);
+	}
+	if (advice->successor < 0) {
+		advice->reason = YIELD_NONE;
+		return;
+	}
 	f->hand_overs++;
 	f->hand_over_age_ms = 0;
-	return __builtin_ctz(candidates);
 }
 
 /* Returns the time since the last call. A process that was suspended has observed little of it. */
@@ -308,6 +376,7 @@ static uint32_t advance_time(struct fitness *f, uint64_t now_ms)
 struct fitness_advice fitness_judge(struct fitness *f, const struct fitness_facts *facts)
 {
 	const uint32_t elapsed_ms = advance_time(f, facts->now_ms);
+	struct fitness_advice advice = { .successor = -1 };
 
 	for (size_t i = 0; i < f->count; i++) {
 		struct fitness_member *m = &f->members[i];
@@ -317,7 +386,8 @@ struct fitness_advice fitness_judge(struct fitness *f, const struct fitness_fact
 			m->answers = (struct timing){ 0 };
 			m->reported_ms = i == f->self ? m->reported_ms : 0;
 		} else if (facts->slow_ms == 0) {
-			m->record = (struct fitness_record){ .process = m->record.process };
+			m->record = (struct fitness_record){ .process = m->record.process,
+				                             .pardon_ms = count_down(m->record.pardon_ms, elapsed_ms) };
 		} else {
 			m->record.pardon_ms = count_down(m->record.pardon_ms, elapsed_ms);
 			update_drops(f, facts, i, elapsed_ms);
@@ -327,18 +397,20 @@ struct fitness_advice fitness_judge(struct fitness *f, const struct fitness_fact
 	f->in_sync = facts->in_sync;
 	if (!facts->is_master) {
 		f->followed_ms = facts->now_ms;
-		return (struct fitness_advice){ .successor = -1 };
+		return advice;
 	}
 	f->wants_probes = lacks_disk_timings(f, facts);
-	return (struct fitness_advice){ members_to_avoid(f, facts), slow_members(f, facts),
-		                        choose_successor(f, facts) };
+	advice.avoided = members_to_avoid(f, facts);
+	advice.slow = slow_members(f, facts);
+	choose_successor(f, facts, &advice);
+	return advice;
 }
 
-void fitness_pardon(struct fitness *f, size_t member)
+void fitness_pardon(struct fitness *f, size_t member, uint64_t margin)
 {
 	struct fitness_record *r = &f->members[member].record;
 
-	if (r->cause != SLOW_NONE || r->wait_ms > 0)
+	if (r->cause != SLOW_NONE || r->wait_ms > 0 || is_short_of_room(f, member, margin))
 		r->pardon_ms = PARDON_MS;
 }
 
@@ -352,4 +424,11 @@ const char *fitness_cause_name(enum slow_cause cause)
 	static const char *const names[SLOW_CAUSES] = { "", "disk", "pauses", "network" };
 
 	return names[cause];
+}
+
+const char *yield_reason_name(enum yield_reason reason)
+{
+	static const char *const names[YIELD_REASONS] = { "", "slow", "no_room" };
+
+	return names[reason];
 }

@@ -42,6 +42,10 @@ void fitness_write(const struct fitness *f, struct buffer *to)
 	buffer_add_u8(to, (uint8_t)f->count);
 	for (size_t i = 0; i < f->count; i++)
 		write_fitness_record(to, f->names[i], &f->members[i].record);
+	if (own->knows_room) {
+		buffer_add_u64le(to, own->room);
+		buffer_add_u8(to, (uint8_t)own->yields);
+	}
 }
 
 static bool read_timing_summary(struct cursor *c, struct timing_summary *s_r)
@@ -68,11 +72,21 @@ static bool read_fitness_record(struct cursor *c, struct fitness *f, bool adopts
 	return true;
 }
 
+/* Earlier releases end the message before these fields. */
+static void read_room(struct cursor *c, struct fitness_report *report)
+{
+	uint8_t reason;
+
+	report->knows_room = cursor_u64le(c, &report->room);
+	if (cursor_u8(c, &reason) && reason < YIELD_REASONS)
+		report->yields = (enum yield_reason)reason;
+}
+
 bool fitness_read(struct fitness *f, size_t sender, bool is_from_master, struct bytes body, uint64_t now_ms)
 {
 	struct cursor c = cursor_of(body);
 	struct fitness next = *f;
-	struct fitness_report report;
+	struct fitness_report report = { 0 };
 	uint32_t hand_overs, age_ms;
 	uint8_t flags, count;
 
@@ -86,6 +100,7 @@ bool fitness_read(struct fitness *f, size_t sender, bool is_from_master, struct 
 		if (!read_fitness_record(&c, &next, is_from_master))
 			return false;
 	}
+	read_room(&c, &next.members[sender].report);
 	if (is_from_master)
 		next.wants_probes = (flags & TIMINGS_WANTS_PROBES) != 0;
 	/* This travels in both directions, so the limit holds as long as any member remembers it. */

@@ -7,6 +7,7 @@
 #include "alloc.h"
 
 #define RELIEF_VOTE_MS 7000
+#define RELIEF_OBJECTION_MS 800 /* for the other frontends to answer the first complaint */
 #define RELIEF_SLOW_SYNC_MS 1000
 #define RELIEF_HAND_OVER_MS 1500
 #define RELIEF_ASYNC_HAND_OVER_MS 12000 /* a takeover without the master leaves mail to be salvaged */
@@ -37,21 +38,49 @@ bool relief_is_under_way(const struct relief *r, uint64_t now_ms)
 	return r->asked_ms != 0 && now_ms < r->majority_ms + RELIEF_VOTE_MS;
 }
 
-/* Returns how many frontends name the same partner as C. */
-static size_t add_relief_vote(struct relief *r, const struct relief_complaint *c, uint64_t now_ms)
+static void add_relief_vote(struct relief *r, const struct relief_complaint *c, uint64_t now_ms)
 {
-	size_t kept = 0, agreeing = 1;
+	bool continues_series = false;
+	size_t kept = 0;
 
 	for (size_t i = 0; i < r->vote_count; i++) {
-		if (r->votes[i].frontend == c->frontend || now_ms >= r->votes[i].at_ms + RELIEF_VOTE_MS)
+		if (now_ms >= r->votes[i].at_ms + RELIEF_VOTE_MS)
 			continue;
-		agreeing += r->votes[i].partner == c->partner;
-		r->votes[kept++] = r->votes[i];
+		continues_series = true;
+		if (r->votes[i].c.frontend != c->frontend)
+			r->votes[kept++] = r->votes[i];
 	}
+	if (!continues_series)
+		r->first_vote_ms = now_ms;
 	r->vote_count = kept + 1;
 	r->votes = must_realloc(r->votes, r->vote_count, sizeof(*r->votes));
-	r->votes[kept] = (struct relief_vote){ c->frontend, now_ms, c->partner };
-	return agreeing;
+	r->votes[kept] = (struct relief_vote){ *c, now_ms };
+}
+
+/* A frontend that has sent nothing counts against C, so one that is cut off or of an earlier release is not ignored. */
+static bool has_majority(const struct relief *r, const struct relief_complaint *c, uint64_t now_ms)
+{
+	size_t agreeing = 0, abstaining = 0;
+	bool affects_users = false, has_objection = false;
+
+	for (size_t i = 0; i < r->vote_count; i++) {
+		const struct relief_complaint *vote = &r->votes[i].c;
+
+		has_objection |= vote->stance == RELIEF_OBJECTS;
+		if (vote->partner != c->partner)
+			continue;
+		if (vote->stance == RELIEF_COMPLAINS) {
+			agreeing++;
+			affects_users |= !vote->is_only_of_probes;
+		} else if (vote->stance == RELIEF_ABSTAINS && c->kinds != 0 && (c->kinds & ~vote->kinds) == 0) {
+			abstaining++;
+		}
+	}
+	if (2 * agreeing + abstaining <= c->frontends)
+		return false;
+	if (affects_users || agreeing + abstaining >= c->frontends)
+		return true;
+	return !has_objection && now_ms >= r->first_vote_ms + RELIEF_OBJECTION_MS;
 }
 
 static unsigned unforgiven_moves(const struct relief *r, uint64_t now_ms)
@@ -83,13 +112,15 @@ enum relief_step relief_note_complaint(struct relief *r, const struct relief_com
 	const uint64_t patience_ms = hand_over_patience_ms(c, x);
 	const bool has_slow_disk = x->sync_ms >= RELIEF_SLOW_SYNC_MS;
 
-	if (2 * add_relief_vote(r, c, x->now_ms) <= c->frontends)
+	add_relief_vote(r, c, x->now_ms);
+	if (c->stance != RELIEF_COMPLAINS || !has_majority(r, c, x->now_ms))
 		return RELIEF_WAIT;
 	r->moves = unforgiven_moves(r, x->now_ms);
 	r->majority_ms = x->now_ms;
 	r->was_futile = r->was_futile || (r->moves > 0 && x->now_ms < r->moved_ms + RELIEF_FUTILE_MS);
-	if (c->partner != x->self || !x->could_take_over || (c->is_silent && has_slow_disk) ||
-	    relief_wait_ms(r, x->now_ms) > 0)
+	if (c->partner != x->self || !x->could_take_over || relief_wait_ms(r, x->now_ms) > 0)
+		return RELIEF_WAIT;
+	if (x->shares_cause || (c->is_silent && has_slow_disk))
 		return RELIEF_WAIT;
 	if (r->asked_ms == 0 || x->now_ms >= r->asked_ms + patience_ms + RELIEF_ATTEMPT_MS) {
 		r->asked_ms = x->now_ms;

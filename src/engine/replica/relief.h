@@ -10,16 +10,29 @@
 #include <stddef.h>
 #include <stdint.h>
 
+enum relief_stance { RELIEF_COMPLAINS, RELIEF_ABSTAINS, RELIEF_OBJECTS };
+
+/* As in complaint_line.h. */
+struct relief_complaint {
+	uint64_t frontend; /* a hash of its name */
+	uint64_t frontends;
+	size_t partner;
+	enum relief_stance stance;
+	uint64_t kinds;
+	bool is_silent, is_only_of_probes;
+};
+
 /* Zero-initialise. */
 struct relief {
 	struct relief_vote {
-		uint64_t frontend, at_ms;
-		size_t partner;
+		struct relief_complaint c;
+		uint64_t at_ms;
 	} * votes;
 	size_t vote_count;
+	uint64_t first_vote_ms; /* of the present series */
 	uint64_t epoch;
 	int master;
-	uint64_t majority_ms; /* when most frontends have last complained */
+	uint64_t majority_ms; /* when the complaints have last had a majority */
 	uint64_t asked_ms;    /* for a hand-over, in this epoch */
 	bool has_forced;
 	unsigned moves; /* recent ones */
@@ -27,19 +40,13 @@ struct relief {
 	bool was_futile; /* the complaints have continued after the last one */
 };
 
-struct relief_complaint {
-	uint64_t frontend; /* a hash of its name */
-	uint64_t frontends;
-	size_t partner;
-	bool is_silent;
-};
-
 struct relief_facts {
 	uint64_t now_ms, lease_ms;
 	size_t self;
 	bool could_take_over;
 	bool is_async;
-	uint64_t sync_ms; /* of this member's slowest disk: its last syncs, or the running one */
+	bool shares_cause; /* this member would fail those requests too */
+	uint64_t sync_ms;  /* of this member's slowest disk: its last syncs, or the running one */
 };
 
 enum relief_step {

@@ -103,14 +103,29 @@ void fe_call_send_cancel(struct fe_call_sender **sender)
 	free(s);
 }
 
-static void note_call_outcome(struct fe_call_sender *s)
+/* A full disk has the same type as a full account. */
+static bool is_temporary_call_error(const struct cause_report *report, const json_t *error, struct bytes why)
+{
+	const struct bytes type = bytes_of(json_get_text(error, "type"));
+
+	if (report->type == CAUSE_LINE_ERROR)
+		return true;
+	if (bytes_equal_str(type, "overQuota"))
+		return cause_of_error(report, why) == CAUSE_DISK_FULL;
+	return bytes_starts(type, BYTES_LIT("server"));
+}
+
+/* REPORT is the backend's. It may also name a cause for one object of a /set, or for an error of DAV. */
+static void note_call_outcome(struct fe_call_sender *s, const struct cause_report *report)
 {
 	const struct call_response *last = &s->reply.responses[s->reply.count - 1];
 	json_t *error = call_is_error(last) ? call_response_parse(last) : NULL;
 	const struct bytes why = bytes_of(json_get_text(error, "description"));
 
-	if (bytes_starts(bytes_of(json_get_text(error, "type")), BYTES_LIT("server")))
-		timed_request_end(&s->request, outcome_of_temporary_error(why), why);
+	if (report->type == CAUSE_LINE_ERROR && error == NULL)
+		timed_request_end(&s->request, outcome_of_scope(report->scope), bytes_of(cause_name(report->cause)));
+	else if (is_temporary_call_error(report, error, why))
+		timed_request_end(&s->request, outcome_of_temporary_error(report, why), why);
 	else
 		timed_request_end(&s->request, error == NULL ? OUTCOME_SERVED : OUTCOME_IGNORED, why);
 	json_decref(error);
@@ -118,7 +133,6 @@ static void note_call_outcome(struct fe_call_sender *s)
 
 static void deliver_reply(struct fe_call_sender *s)
 {
-	note_call_outcome(s);
 	(void)fe_call_charge(&s->user, &s->share, 0);
 	s->fn(s->arg, &s->reply);
 	fe_call_send_cancel(&s);
@@ -154,6 +168,10 @@ static void fail_sending(struct fe_call_sender *s, const char *type, const char 
 		report_failed_call(s, type, (const char *)text.p);
 	discard_reply(s);
 	call_reply_add_error(&s->reply, type, (const char *)text.p);
+	if (bytes_starts(bytes_of(type), BYTES_LIT("server")))
+		timed_request_end(&s->request, OUTCOME_FAILED, bytes_of((const char *)text.p));
+	else
+		timed_request_end(&s->request, OUTCOME_IGNORED, BYTES_NONE);
 	buffer_fini(&text);
 	deliver_reply(s);
 }
@@ -215,6 +233,7 @@ static void charge_call_reply(void *arg, size_t size)
 	timed_request_progress(&s->request);
 	if (!fe_call_charge(&s->user, &s->share, size) && !s->call.changes) {
 		own_link_drop(&s->link);
+		timed_request_refused(&s->request, outcome_of_scope(cause_scope(inflight_cause(s->share.refusal))));
 		fail_sending(s, "serverUnavailable", "%s", s->share.refusal);
 	}
 }
@@ -230,12 +249,17 @@ static void on_call_answered(void *arg, const struct imap_response *r)
 {
 	const enum call_refusal refusal = call_refusal_of(r->code);
 	struct fe_call_sender *s = arg;
+	const struct cause_report report = s->link->base.report;
 
 	s->link = NULL;
 	if (bytes_equal_nocase_str(r->word, "OK") && s->reply.count > 0) {
 		return_call_lane(s);
+		note_call_outcome(s, &report);
 		deliver_reply(s);
-	} else if (refusal == CALL_NOT_MASTER) {
+		return;
+	}
+	timed_request_refused(&s->request, outcome_of_temporary_error(&report, r->text));
+	if (refusal == CALL_NOT_MASTER) {
 		s->may_have_changed = s->call.changes;
 		s->deaths = (struct master_losses){ 0 };
 		retry_sending(s, "it is not the master");
@@ -243,7 +267,7 @@ static void on_call_answered(void *arg, const struct imap_response *r)
 		char why[200];
 
 		(void)snprintf(why, sizeof(why), "%.*s", BYTES_FMT(r->text));
-		retry_sending(s, ticket_store_refused(s->user.ticket, r->text, why));
+		retry_sending(s, ticket_store_refused(s->user.ticket, cause_of_error(&report, r->text), why));
 	} else if (refusal == CALL_TOO_BIG) {
 		fail_sending(s, "requestTooLarge", "the call is too large for the server %s: %.*s", s->server,
 		             BYTES_FMT(r->text));
@@ -262,6 +286,7 @@ static void on_call_lost(void *arg, const char *why, enum master_end end, uint64
 	struct fe_call_sender *s = arg;
 	const char *danger = NULL;
 
+	timed_request_refused(&s->request, outcome_of_scope(s->link->base.refusal));
 	s->link = NULL;
 	if (s->is_sent) {
 		s->may_have_changed = s->call.changes;
@@ -273,6 +298,13 @@ static void on_call_lost(void *arg, const char *why, enum master_end end, uint64
 		fail_sending(s, "serverFail", "%s", danger);
 	else
 		retry_sending(s, why);
+}
+
+static enum request_wait call_waits_for(const struct timed_request *r)
+{
+	const struct fe_call_sender *s = LIST_OBJECT(r, const struct fe_call_sender, request);
+
+	return s->link != NULL && cause_excuses_wait(&s->link->base.report) ? REQUEST_EXCUSED : REQUEST_WAITS;
 }
 
 static void send_to_server(struct fe_call_sender *s, const char *server)
@@ -287,10 +319,12 @@ static void send_to_server(struct fe_call_sender *s, const char *server)
 	s->is_sent = false;
 	if (!fe_call_turn_ask(&s->turn, &s->user, s->server, &s->pause))
 		return;
+	s->request.waits_for = call_waits_for;
 	timed_request_begin(&s->request, outcomes_row(s->user.shard->fe->outcomes, s->server, TRAFFIC_HTTP),
 	                    (struct outcome_event){ .user = map_hash(bytes_of(s->user.name)),
 	                                            .kind = (uint16_t)map_hash(bytes_of(s->call.method)),
-	                                            .is_bulk = true },
+	                                            .is_bulk = true,
+	                                            .is_write = s->call.changes },
 	                    s->call.data.n);
 	s->link = own_link_start(s->user.shard, s->server, "", &events, s);
 	if (s->link != NULL)
@@ -325,6 +359,7 @@ static void route_call(struct fe_call_sender *s, const struct fe_call_accounts *
 	if (a != NULL && a->elsewhere == NULL) {
 		send_to_server(s, a->server);
 	} else if (s->root[0] != '\0' && locations_is_settling(s->user.shard->fe->locations, bytes_of(s->root))) {
+		timed_request_refused(&s->request, outcome_of_scope(cause_scope(CAUSE_MOVING)));
 		retry_sending(s, "the account is being moved");
 	} else if (!s->has_refreshed) {
 		s->has_refreshed = true;

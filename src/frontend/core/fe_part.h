@@ -61,6 +61,8 @@ struct fe_part {
 	/* Append members to the status of the process, or a frontend's metrics. Any thread. */
 	void (*status_json)(struct frontend *fe, struct buffer *to);
 	void (*metrics)(struct frontend *fe, struct buffer *to);
+	/* The admin port was asked to check whether this host accepts mail. On its loop. */
+	void (*begin_trial)(struct frontend *fe, bool is_thorough);
 
 	/* tls_public_dir has been read again. On a thread that may block. */
 	void (*examine_certificates)(struct frontend *fe);

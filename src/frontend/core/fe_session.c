@@ -82,7 +82,7 @@ void fe_session_revoke(void *session, const char *reason)
 
 	expire_disabled_sessions(s->shard, now_ms);
 	s->class->describe(s, &f);
-	if (f.user != NULL && !s->has_notice && bytes_equal_str(bytes_of(reason), PERMIT_DISABLED_TEXT)) {
+	if (f.user != NULL && !s->has_notice && reason == permit_disabled_reason) {
 		struct disabled_session *d = must_alloc(sizeof(*d));
 
 		*d = (struct disabled_session){ .until_ms = now_ms + DISABLED_SESSION_MS, .user = must_strdup(f.user) };

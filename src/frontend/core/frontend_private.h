@@ -34,11 +34,11 @@ struct fe_shard {
 	struct list disabled;     /* fe_session.c */
 	struct map imap_sessions; /* struct fe_imap by id: who waits for something may be gone when it comes */
 	struct list links;        /* struct fe_link, in use */
-	struct list lmtp_idle;    /* struct fe_link, not in use */
-	size_t lmtp_idle_count;
-	struct list own_idle;   /* struct fe_link, not in use */
-	struct list call_lanes; /* for operation ids, not in use */
-	size_t dialled_again;   /* struct imap_link, of sessions that lost their server, not logged in yet */
+	struct map lmtp_pools;    /* struct lmtp_pool by address */
+	size_t lmtp_idle_count;   /* of the links in all of them */
+	struct list own_idle;     /* struct fe_link, not in use */
+	struct list call_lanes;   /* for operation ids, not in use */
+	size_t dialled_again;     /* struct imap_link, of sessions that lost their server, not logged in yet */
 	bool is_ending;
 };
 

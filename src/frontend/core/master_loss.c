@@ -13,5 +13,5 @@ const char *master_losses_add(struct master_losses *m, enum master_end end, uint
 	*m = (struct master_losses){ .has_death = end == MASTER_VANISHED, .epoch = epoch };
 	if (end == MASTER_CRASHED)
 		return "the server crashed while it processed this request";
-	return is_second ? "two servers in a row failed while they processed this request" : NULL;
+	return is_second ? "the connection to the server was lost twice during this request" : NULL;
 }

@@ -216,6 +216,7 @@ static void finish_login(struct imap_link *l)
 static void login_stepped(struct imap_link *l, enum imap_login_result result, const char *why)
 {
 	l->base.state = l->login->state == IMAP_LOGIN_STARTTLS ? LINK_STARTTLS : LINK_AUTH;
+	l->base.refusal = l->login->refusal;
 	if (result == IMAP_LOGIN_FAILED)
 		fe_link_fail(&l->base, why);
 	else if (result == IMAP_LOGIN_DONE)
@@ -226,6 +227,8 @@ static void pass_segment(struct imap_link *l, struct bytes seg, bool is_first)
 {
 	const bool has_literal = l->reader.is_in_response;
 
+	if (is_first && cause_line_read(&l->base.report, seg))
+		return;
 	if (is_first && is_asked_for_more(l, seg))
 		return;
 	if (is_first && (is_of_enable(l, seg) || fe_notify_is_answer(l, seg)))

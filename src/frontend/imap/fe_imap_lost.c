@@ -14,6 +14,7 @@
 #include "fe_imap_notify.h"
 #include "fe_imap_operation.h"
 #include "log.h"
+#include "reply_outcome.h"
 
 void fe_imap_selected_lost(struct fe_imap *s, const char *why)
 {
@@ -118,6 +119,7 @@ void fe_imap_link_lost(struct fe_imap *s, struct imap_link *l, const char *why)
 	if (!survives(s, l) || s->cmd.link != l)
 		return;
 	s->cmd.link = NULL;
+	timed_request_refused(&s->request, outcome_of_scope(l->base.refusal));
 	if (s->cmd.is_sent)
 		send_again(s, l, why);
 	else

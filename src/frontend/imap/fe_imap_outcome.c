@@ -1,5 +1,6 @@
 /* fe_imap_outcome.c - enters the commands that a session sends to servers in the table of outcomes. */
 #include "fe_imap.h"
+#include "fe_imap_link.h"
 #include "fe_imap_operation.h"
 #include "outcomes.h"
 #include "reply_outcome.h"
@@ -23,11 +24,18 @@ static bool is_bulk_command(enum imap_verb verb)
 	}
 }
 
+static bool stores_mail(enum imap_verb verb)
+{
+	return verb == IMAP_APPEND || verb == IMAP_REPLACE || verb == IMAP_COPY;
+}
+
 /* A link is not read while the client is behind. */
 static enum request_wait imap_command_waits_for(const struct timed_request *r)
 {
 	const struct fe_imap *s = LIST_OBJECT(r, const struct fe_imap, request);
 
+	if (s->cmd.link != NULL && cause_excuses_wait(&s->cmd.link->base.report))
+		return REQUEST_EXCUSED;
 	return s->is_leaving || s->orphan != NULL || s->output.is_awaited || conn_pending(s->conn) > 0 ? REQUEST_EXCUSED
 	                                                                                               : REQUEST_WAITS;
 }
@@ -37,7 +45,8 @@ void fe_imap_outcome_begin(struct fe_imap *s)
 {
 	const struct outcome_event event = { .user = map_hash(bytes_of(s->user)),
 		                             .kind = (uint16_t)s->cmd.c.verb,
-		                             .is_bulk = is_bulk_command(s->cmd.c.verb) };
+		                             .is_bulk = is_bulk_command(s->cmd.c.verb),
+		                             .is_write = stores_mail(s->cmd.c.verb) };
 
 	if (s->is_admin)
 		return;
@@ -59,7 +68,9 @@ void fe_imap_outcome_note(struct fe_imap *s, const struct imap_response *r)
 		s->cmd.progress_report = report;
 	} else if (r->is_continuation) {
 		timed_request_end(&s->request, OUTCOME_SERVED, BYTES_NONE); /* IDLE has begun */
-	} else if (!bytes_starts(r->code, BYTES_LIT("XNOTMASTER"))) {
-		timed_request_end(&s->request, outcome_of_imap(r), r->rest);
+	} else if (bytes_starts(r->code, BYTES_LIT("XNOTMASTER"))) {
+		timed_request_refused(&s->request, outcome_of_temporary_error(&s->cmd.link->base.report, r->text));
+	} else {
+		timed_request_end(&s->request, outcome_of_imap(&s->cmd.link->base.report, r), r->rest);
 	}
 }

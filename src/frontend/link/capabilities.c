@@ -20,7 +20,6 @@
 #include "log.h"
 #include "login_ticket.h"
 #include "outcomes.h"
-#include "reply_outcome.h"
 #include "separation.h"
 #include "words.h"
 
@@ -229,7 +228,8 @@ static void go_on(struct look *l, enum imap_login_result result, const char *why
 	if (result == IMAP_LOGIN_FAILED) {
 		log_event(LOG_DEBUG, "frontend.capabilities.unknown", LOG_STR("server", l->known->name),
 		          LOG_STR("why", why));
-		l->refusal = l->is_shed ? "it has too many connections" : why;
+		l->is_shed = l->login.refusal == CAUSE_OF_SITE;
+		l->refusal = why;
 		conn_abort(l->conn);
 	} else if (result == IMAP_LOGIN_DONE && is_login_process(c->fe->config) && !l->has_sent_clock &&
 	           words_have(buffer_bytes(&l->login.capabilities), BYTES_LIT("XRESUME"))) { /* not Cyrus */
@@ -247,8 +247,6 @@ static void on_input(struct conn *conn, void *arg)
 {
 	struct look *l = arg;
 
-	if (!l->has_greeted)
-		l->is_shed = outcome_of_temporary_error(conn_input(conn)) == OUTCOME_SHED;
 	l->has_greeted = true;
 	conn_set_timeout(conn, TALK_MS);
 	if (l->known != NULL && !l->is_done) {

@@ -50,6 +50,12 @@ void fe_link_fail(struct fe_link *l, const char *why)
 	l->protocol->lost(l, why);
 }
 
+void fe_link_refused(struct fe_link *l, struct bytes text, const char *why)
+{
+	l->refusal = cause_scope_of_error(&l->report, text);
+	fe_link_fail(l, ticket_store_refused(l->ticket, cause_of_error(&l->report, text), why));
+}
+
 void fe_link_set_timeout(struct fe_link *l, uint32_t ms)
 {
 	l->timeout_ms = ms;
@@ -216,7 +222,8 @@ bool fe_link_read_line(struct fe_link *l, size_t max, const char *too_long,
 	/* The line is copied, because a TLS handshake discards the connection's input. */
 	buffer_add(&line, bytes_sub(in, 0, n > 0 && in.p[n - 1] == '\r' ? n - 1 : n));
 	conn_consume(l->conn, n + 1);
-	handle(l, buffer_bytes(&line));
+	if (!cause_line_read(&l->report, buffer_bytes(&line)))
+		handle(l, buffer_bytes(&line));
 	buffer_fini(&line);
 	return true;
 }
@@ -309,6 +316,7 @@ void *fe_link_dial(const struct fe_link_protocol *protocol, struct fe_shard *sha
 	l->server = place_string(&strings, server);
 	l->address = place_string(&strings, address);
 	l->user = place_string(&strings, user);
+	l->position.wants_causes = true;
 	l->timeout_ms = protocol->login_ms;
 	list_push(&shard->links, &l->in_shard);
 	l->conn = conn_dial(shard->loop, address, NULL, LINK_DIAL_MS, &events, l);

@@ -46,6 +46,8 @@ struct fe_link {
 	struct sasl_client *sasl;        /* during the login */
 	char *initial;                   /* owned; a deferred initial response, as it is sent */
 	struct position_sender position; /* the protocol notes whether the backend offers it */
+	struct cause_report report;      /* on the line that is being handled */
+	enum cause_scope refusal;        /* of the temporary error for which the link has failed */
 	uint32_t timeout_ms;             /* see fe_link_set_timeout() */
 	enum fe_link_state state;        /* keeps its last value after the end */
 	enum master_end end;             /* the protocol sets it if the backend announces the end */
@@ -105,6 +107,8 @@ void fe_link_start_tls(struct fe_link *l);
 /* Returns false, having sent nothing, if the challenge is invalid. */
 bool fe_link_answer_challenge(struct fe_link *l, struct bytes base64);
 void fe_link_set_ready(struct fe_link *l);
+/* Fail because of a temporary error of the backend. TEXT is the part of its reply after the codes. */
+void fe_link_refused(struct fe_link *l, struct bytes text, const char *why);
 
 /* A protocol calls this before it writes a request, so that the backend's registry is at least as new as this one. */
 static inline void fe_link_send_position(struct fe_link *l)

@@ -50,6 +50,7 @@ static void advance_own_login(struct own_link *l, enum imap_login_result result,
 {
 	l->base.state = l->login.state == IMAP_LOGIN_STARTTLS ? LINK_STARTTLS : LINK_AUTH;
 	if (result == IMAP_LOGIN_FAILED) {
+		l->base.refusal = l->login.refusal;
 		fe_link_fail(&l->base, why);
 	} else if (result == IMAP_LOGIN_DONE) {
 		fe_link_set_ready(&l->base);
@@ -103,6 +104,8 @@ static void handle_own_response(struct own_link *l, struct bytes response)
 	const struct bytes line = bytes_sub(response, 0, bytes_find(response, '\n') + 1);
 	struct imap_response r;
 
+	if (cause_line_read(&l->base.report, line))
+		return;
 	if (!imap_response_parse(line, &r)) {
 		fe_link_fail(&l->base, "its response is malformed");
 	} else if (r.is_untagged && bytes_equal_nocase_str(r.word, "BYE")) {

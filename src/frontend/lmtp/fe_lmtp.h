@@ -13,6 +13,7 @@
 #include "fe_link.h"
 #include "lmtp_command.h"
 #include "lmtp_reply.h"
+#include "outcome_row.h"
 
 /* A message on its way; counted, for a connection may still hold its bytes when the session is gone. */
 struct fe_message {
@@ -41,7 +42,8 @@ struct fe_recipient {
 	char *folder;
 	bool is_unfiltered; /* that server runs none, so the folder's server gets the message */
 	bool ignores_quota, is_answered;
-	char reply[256]; /* final: without its line end */
+	enum outcome outcome; /* of the reply */
+	char reply[256];      /* final: without its line end */
 };
 
 void fe_recipient_fini(struct fe_recipient *r);
@@ -101,9 +103,9 @@ void fe_lmtp_follow(struct frontend *fe, struct fe_recipient *r);
 /* A connection to a backend's LMTP port, greeted and authenticated. */
 struct lmtp_link {
 	struct fe_link base;
-	const struct lmtp_link_events *events; /* NULL: it is idle */
-	void *arg;
-	struct timer *again; /* reports that a reused link is ready */
+	struct lmtp_pool *pool;   /* fe_lmtp_pool.h */
+	struct list in_pool;      /* while it is being opened, or is idle */
+	struct lmtp_lease *lease; /* otherwise */
 	struct buffer mechanisms;
 	bool is_shed;    /* the backend has refused it because of a limit */
 	bool is_refused; /* it has rejected the frontend's account */
@@ -111,20 +113,9 @@ struct lmtp_link {
 		bool op, check, folder, alias, client, data_at_once, probe, utf8, tls;
 	} has;
 };
-struct lmtp_link_events {
-	void (*on_ready)(void *arg);
-	void (*on_reply)(void *arg, const struct lmtp_reply *reply);
-	void (*on_lost)(void *arg, enum master_end end, const char *why); /* it is gone */
-};
-/* Take an idle one to SERVER's member at ADDRESS or dial; on_ready follows in any case. */
-struct lmtp_link *lmtp_link_take(struct fe_shard *sh, const char *server, const char *address,
-                                 const struct lmtp_link_events *events, void *arg);
+/* Open one to SERVER's member at ADDRESS. The caller sets its pool, to which it reports its login or its failure. */
+struct lmtp_link *lmtp_link_dial(struct fe_shard *sh, const char *server, const char *address);
 void lmtp_link_write_message(struct lmtp_link *l, struct fe_message *m);
-/* Give it back for others (IS_CLEAN) or end it; no event comes after. */
-void lmtp_link_release(struct lmtp_link *l, bool is_clean);
-
-/* Close the shard's pool of links. */
-void fe_lmtp_end_idle(struct fe_shard *sh);
 
 extern const struct fe_part fe_lmtp_part;
 

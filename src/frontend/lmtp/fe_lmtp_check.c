@@ -4,7 +4,8 @@
 #include <stdlib.h>
 
 #include "alloc.h"
-#include "fe_lmtp.h"
+#include "fe_lmtp_pool.h"
+#include "lmtp_turn.h"
 #include "outcomes.h"
 #include "peer_link.h"
 
@@ -14,7 +15,7 @@ enum { REPLY_TO_MAIL, REPLY_TO_RCPT, REPLY_TO_RSET };
 
 struct fe_check {
 	struct fe_check_request request;
-	struct lmtp_link *link; /* NULL: it is lost or released */
+	struct lmtp_lease lease;
 	struct timer *timer;
 	unsigned replies;
 	char refusal[256]; /* empty: none */
@@ -27,8 +28,7 @@ void fe_check_cancel(struct fe_check **check)
 	if (c == NULL)
 		return;
 	*check = NULL;
-	if (c->link != NULL)
-		lmtp_link_release(c->link, false);
+	lmtp_lease_end(&c->lease, false);
 	timer_free(&c->timer);
 	free(c);
 }
@@ -43,8 +43,7 @@ static void end_check(struct fe_check *c, bool is_late)
 
 static void release_and_end(struct fe_check *c)
 {
-	lmtp_link_release(c->link, true);
-	c->link = NULL;
+	lmtp_lease_end(&c->lease, true);
 	end_check(c, false);
 }
 
@@ -53,7 +52,7 @@ static void send_check(void *arg)
 	struct fe_check *c = arg;
 	struct buffer out = { 0 };
 
-	if (!c->link->has.check) {
+	if (!c->lease.link->has.check) {
 		release_and_end(c);
 		return;
 	}
@@ -63,8 +62,8 @@ static void send_check(void *arg)
 	            c->request.op_id);
 	(void)lmtp_address_write(&out, bytes_of(c->request.recipient->address));
 	buffer_add_str(&out, "> XROOST-CHECK\r\nRSET\r\n");
-	fe_link_send_position(&c->link->base);
-	conn_write_buffer(c->link->base.conn, &out);
+	fe_link_send_position(&c->lease.link->base);
+	conn_write_buffer(c->lease.link->base.conn, &out);
 }
 
 static void check_replied(void *arg, const struct lmtp_reply *r)
@@ -80,12 +79,9 @@ static void check_replied(void *arg, const struct lmtp_reply *r)
 
 static void check_lost(void *arg, enum master_end end, const char *why)
 {
-	struct fe_check *c = arg;
-
 	(void)end;
 	(void)why;
-	c->link = NULL;
-	end_check(c, false);
+	end_check(arg, false);
 }
 
 static void check_timed_out(void *arg)
@@ -95,7 +91,7 @@ static void check_timed_out(void *arg)
 
 struct fe_check *fe_check_begin(struct fe_shard *sh, const struct fe_check_request *request)
 {
-	static const struct lmtp_link_events check_events = { send_check, check_replied, check_lost };
+	static const struct lmtp_lease_events check_events = { send_check, check_replied, check_lost };
 	const char *server = request->recipient->server;
 	char address[LOCATIONS_ADDRESS_MAX];
 	struct fe_check *c;
@@ -109,6 +105,9 @@ struct fe_check *fe_check_begin(struct fe_shard *sh, const struct fe_check_reque
 	c->request = *request;
 	c->timer = timer_new(sh->loop, check_timed_out, c);
 	timer_start(c->timer, CHECK_TIMEOUT_MS, 0);
-	c->link = lmtp_link_take(sh, server, address, &check_events, c);
+	c->lease = (struct lmtp_lease){ .events = &check_events,
+		                        .arg = c,
+		                        .recipient = lmtp_turn_key(bytes_of(request->recipient->address)) };
+	lmtp_lease_begin(&c->lease, sh, server, address);
 	return c;
 }

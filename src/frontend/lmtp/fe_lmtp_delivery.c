@@ -7,8 +7,9 @@
 
 #include "alloc.h"
 #include "clock.h"
-#include "fe_lmtp.h"
+#include "fe_lmtp_pool.h"
 #include "lmtp_data.h"
+#include "lmtp_turn.h"
 #include "log.h"
 #include "outcomes.h"
 #include "peer_link.h"
@@ -28,7 +29,7 @@ struct fe_delivery {
 	loop_fn *done;
 	void *arg;
 	char server[LOCATIONS_SERVER_MAX]; /* of this flight */
-	struct lmtp_link *link;
+	struct lmtp_lease lease;
 	struct timer *timer;
 	uint64_t deadline_ms;
 	struct fe_wait wait;
@@ -89,16 +90,16 @@ void fe_recipient_fini(struct fe_recipient *r)
 	free(r->folder);
 }
 
-static void answer(struct fe_recipient *r, const char *reply)
+static void answer(struct fe_recipient *r, enum outcome outcome, const char *reply)
 {
+	r->outcome = outcome;
 	r->is_answered = true;
 	(void)snprintf(r->reply, sizeof(r->reply), "%s", reply);
 }
 
 static void free_delivery(struct fe_delivery *d)
 {
-	if (d->link != NULL)
-		lmtp_link_release(d->link, false);
+	lmtp_lease_end(&d->lease, false);
 	timer_free(&d->timer);
 	fe_message_unref(d->message);
 	free(d->sent);
@@ -126,11 +127,9 @@ static void note_delivery_outcome(struct fe_delivery *d)
 	struct bytes why = BYTES_NONE;
 
 	for (size_t i = 0; i < d->count; i++) {
-		const struct bytes reply = bytes_of(d->recipients[i]->reply);
-
-		if (outcome_of_lmtp(reply) < best) {
-			best = outcome_of_lmtp(reply);
-			why = reply;
+		if (d->recipients[i]->outcome < best) {
+			best = d->recipients[i]->outcome;
+			why = bytes_of(d->recipients[i]->reply);
 		}
 	}
 	timed_request_end(&d->request, d->has_given_up ? OUTCOME_UNANSWERED : best, why);
@@ -191,9 +190,7 @@ static void again(struct fe_delivery *d, const char *why)
 	char reply[256];
 
 	(void)snprintf(d->why, sizeof(d->why), "%s", why);
-	if (d->link != NULL)
-		lmtp_link_release(d->link, false);
-	d->link = NULL;
+	lmtp_lease_end(&d->lease, false);
 	/* Patience is for finding the next master, however long the last one took. */
 	if (d->has_data && d->losses++ < FRONTEND_LOSSES_MAX)
 		d->deadline_ms = loop_now_ms(d->shard->loop) + FRONTEND_PATIENCE_MS;
@@ -224,7 +221,7 @@ static void again(struct fe_delivery *d, const char *why)
 	               d->why);
 	for (size_t i = 0; i < d->count; i++) {
 		if (!d->recipients[i]->is_answered)
-			answer(d->recipients[i], reply);
+			answer(d->recipients[i], OUTCOME_FAILED, reply);
 	}
 	d->has_given_up = true;
 	log_event(LOG_WARNING, "frontend.lmtp.given_up", LOG_STR("server", d->server), LOG_STR("why", d->why));
@@ -234,7 +231,7 @@ static void again(struct fe_delivery *d, const char *why)
 static void send_message(struct fe_delivery *d)
 {
 	d->has_data = true;
-	lmtp_link_write_message(d->link, d->message);
+	lmtp_link_write_message(d->lease.link, d->message);
 }
 
 /* The next flight takes R to the server of its folder. */
@@ -265,16 +262,16 @@ static void write_rcpt(struct buffer *to, const struct fe_recipient *r, const st
 static void on_ready(void *arg)
 {
 	struct fe_delivery *d = arg;
-	const bool is_at_once = d->link->has.data_at_once && d->message->size <= AT_ONCE_MAX;
+	const bool is_at_once = d->lease.link->has.data_at_once && d->message->size <= AT_ONCE_MAX;
 	struct buffer out = { 0 };
 
 	buffer_addf(&out, "MAIL FROM:%s SIZE=%zu", d->message->mail, d->message->size);
 	/* A backend of the last release takes such mail without the word, and refuses it with it. */
-	if (d->message->is_utf8 && d->link->has.utf8)
+	if (d->message->is_utf8 && d->lease.link->has.utf8)
 		buffer_add_str(&out, " SMTPUTF8");
-	if (d->link->has.client)
+	if (d->lease.link->has.client)
 		buffer_addf(&out, " XROOST-CLIENT=%s", d->message->origin);
-	if (d->link->has.op)
+	if (d->lease.link->has.op)
 		buffer_addf(&out, " XROOST-OP=%s", d->message->op_id);
 	buffer_add_str(&out, "\r\n");
 	d->sent_count = d->accepted_count = d->replies = 0;
@@ -286,26 +283,25 @@ static void on_ready(void *arg)
 		if (r->is_answered || strcmp(r->server, d->server) != 0)
 			continue;
 		if (fe_recipient_is_outdated(r)) {
-			answer(r, TARGET_NOT_READY);
+			answer(r, outcome_of_scope(cause_scope(CAUSE_NOT_READY)), TARGET_NOT_READY);
 			continue;
 		}
-		if (r->folder != NULL && !d->link->has.folder) {
+		if (r->folder != NULL && !d->lease.link->has.folder) {
 			bypass_scripts(d, r);
 			continue;
 		}
-		write_rcpt(&out, r, &d->link->has);
+		write_rcpt(&out, r, &d->lease.link->has);
 		d->sent[d->sent_count++] = i;
 	}
 	if (d->sent_count == 0) {
 		buffer_fini(&out);
-		lmtp_link_release(d->link, true);
-		d->link = NULL;
+		lmtp_lease_end(&d->lease, true);
 		again(d, "the folder is on another server");
 		return;
 	}
 	buffer_add_str(&out, is_at_once ? "XROOST-DATA\r\n" : "DATA\r\n");
-	fe_link_send_position(&d->link->base);
-	conn_write_buffer(d->link->base.conn, &out);
+	fe_link_send_position(&d->lease.link->base);
+	conn_write_buffer(d->lease.link->base.conn, &out);
 	if (is_at_once)
 		send_message(d);
 }
@@ -336,30 +332,31 @@ static bool justifies_bounce(const struct fe_delivery *d, const struct fe_recipi
 static void take_final(struct fe_delivery *d, struct fe_recipient *rc, const struct lmtp_reply *r)
 {
 	const bool is_site_fault = r->code == BACKEND_WANTS_LOGIN || (r->code >= 500 && !justifies_bounce(d, rc, r));
+	enum outcome outcome = OUTCOME_FAILED;
 	char reply[256];
 
-	if (rc->alias != NULL && r->code == 550 && bytes_starts(r->text, BYTES_LIT("5.1.1")))
+	if (rc->alias != NULL && r->code == 550 && bytes_starts(r->text, BYTES_LIT("5.1.1"))) {
 		(void)snprintf(reply, sizeof(reply), TARGET_NOT_READY);
-	else if (is_site_fault)
+		outcome = outcome_of_scope(cause_scope(CAUSE_NOT_READY));
+	} else if (is_site_fault) {
 		(void)snprintf(reply, sizeof(reply), "451 4.3.5 %.40s refuses mail that the frontend accepts: %u %.*s",
 		               d->server, r->code, BYTES_FMT(bytes_sub(r->text, 0, 150)));
-	else
+	} else {
 		(void)snprintf(reply, sizeof(reply), "%u %.*s", r->code, BYTES_FMT(bytes_sub(r->text, 0, 200)));
+		outcome = outcome_of_lmtp(&d->lease.link->base.report, r);
+	}
 	timed_request_progress(&d->request);
-	answer(rc, reply);
+	answer(rc, outcome, reply);
 }
 
 static void flight_done(struct fe_delivery *d)
 {
-	struct lmtp_link *l = d->link;
-
 	if (!all_answered(d)) {
 		(void)master_losses_add(&d->deaths, MASTER_LEFT, d->epoch);
 		again(d, "the backend is no longer the master");
 		return;
 	}
-	d->link = NULL;
-	lmtp_link_release(l, true);
+	lmtp_lease_end(&d->lease, true);
 	over(d);
 }
 
@@ -370,7 +367,7 @@ static void on_reply(void *arg, const struct lmtp_reply *r)
 	size_t n = d->replies++;
 
 	/* Waiting for a mailbox that has moved is not this server's fault. */
-	if (is_not_master(r) && bytes_search(r->text, BYTES_LIT("another server")) < r->text.n)
+	if (is_not_master(r) && cause_of_error(&d->lease.link->base.report, lmtp_reply_explanation(r)) == CAUSE_MOVING)
 		timed_request_end(&d->request, OUTCOME_IGNORED, BYTES_NONE);
 	if (n == 0) {
 		if (r->code != 250)
@@ -400,11 +397,8 @@ static void on_reply(void *arg, const struct lmtp_reply *r)
 		if (r->code == 354) {
 			again(d, "the backend wants a message for nobody");
 		} else if (all_answered(d)) {
-			struct lmtp_link *l = d->link;
-
-			d->link = NULL;
-			conn_write(l->base.conn, BYTES_LIT("RSET\r\n"));
-			lmtp_link_release(l, false);
+			conn_write(d->lease.link->base.conn, BYTES_LIT("RSET\r\n"));
+			lmtp_lease_end(&d->lease, false);
 			over(d);
 		} else {
 			again(d, "the backend does not take the message");
@@ -427,7 +421,7 @@ static void refuse_resend(struct fe_delivery *d, const char *why)
 	(void)snprintf(reply, sizeof(reply), "451 4.3.0 %s", why);
 	for (size_t i = 0; i < d->sent_count; i++) {
 		if (!d->recipients[d->sent[i]]->is_answered)
-			answer(d->recipients[d->sent[i]], reply);
+			answer(d->recipients[d->sent[i]], OUTCOME_FAILED, reply);
 	}
 	log_event(LOG_WARNING, "frontend.lmtp.not_resent", LOG_STR("server", d->server), LOG_STR("why", why));
 }
@@ -437,7 +431,8 @@ static void on_lost(void *arg, enum master_end end, const char *why)
 	struct fe_delivery *d = arg;
 	const char *refusal = NULL;
 
-	d->link = NULL;
+	if (d->lease.is_shed)
+		timed_request_refused(&d->request, OUTCOME_SHED);
 	if (d->is_sent)
 		refusal = master_losses_add(&d->deaths, end, d->epoch);
 	if (refusal != NULL)
@@ -445,7 +440,7 @@ static void on_lost(void *arg, enum master_end end, const char *why)
 	again(d, why);
 }
 
-static const struct lmtp_link_events link_events = { on_ready, on_reply, on_lost };
+static const struct lmtp_lease_events lease_events = { on_ready, on_reply, on_lost };
 
 static void fly(void *arg)
 {
@@ -470,21 +465,7 @@ static void fly(void *arg)
 		again(d, "TLS with the server cannot be had");
 		return;
 	}
-	d->link = lmtp_link_take(d->shard, d->server, address, &link_events, d);
-}
-
-/* All spellings and details of an address are one user. */
-static uint64_t hash_recipient(struct bytes address)
-{
-	uint64_t hash = 0;
-	bool is_detail = false;
-
-	for (size_t i = 0; i < address.n; i++) {
-		is_detail = (is_detail || address.p[i] == '+') && address.p[i] != '@';
-		if (!is_detail)
-			hash = hash * 131 + (address.p[i] | 0x20u);
-	}
-	return hash;
+	lmtp_lease_begin(&d->lease, d->shard, d->server, address);
 }
 
 struct fe_delivery *fe_deliver(struct fe_shard *sh, struct fe_message *m, struct fe_recipient **recipients,
@@ -497,7 +478,8 @@ struct fe_delivery *fe_deliver(struct fe_shard *sh, struct fe_message *m, struct
 	d->message = m;
 	m->refs++;
 	d->count = count;
-	d->user = hash_recipient(bytes_of(recipients[0]->address));
+	d->user = lmtp_turn_key(bytes_of(recipients[0]->address));
+	d->lease = (struct lmtp_lease){ .events = &lease_events, .arg = d, .recipient = d->user };
 	d->recipients = must_calloc(count, sizeof(*d->recipients));
 	memcpy(d->recipients, recipients, count * sizeof(*recipients));
 	d->sent = must_calloc(count, sizeof(*d->sent));
@@ -513,8 +495,6 @@ struct fe_delivery *fe_deliver(struct fe_shard *sh, struct fe_message *m, struct
 void fe_delivery_cancel(struct fe_delivery *d)
 {
 	d->is_cancelled = true;
-	if (d->link != NULL)
-		lmtp_link_release(d->link, false);
-	d->link = NULL;
+	lmtp_lease_end(&d->lease, false);
 	over(d);
 }

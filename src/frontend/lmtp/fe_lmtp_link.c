@@ -1,13 +1,7 @@
-/* fe_lmtp_link.c - LMTP over a link (fe_link.h), and each loop's pool of idle links. A link carries one delivery at a
- * time. */
-#include <string.h>
-
-#include "fe_lmtp.h"
+/* fe_lmtp_link.c - LMTP over a link (fe_link.h). A link carries one delivery at a time. */
+#include "fe_lmtp_pool.h"
 #include "log.h"
 #include "reply_outcome.h"
-
-#define IDLE_MS 60000
-#define IDLE_MAX 128
 
 static struct lmtp_link *lmtp_link_of(struct fe_link *link)
 {
@@ -16,18 +10,13 @@ static struct lmtp_link *lmtp_link_of(struct fe_link *link)
 
 static void lmtp_lost(struct fe_link *link, const char *why)
 {
-	struct lmtp_link *l = lmtp_link_of(link);
-
-	if (l->events != NULL)
-		l->events->on_lost(l->arg, link->end, why);
-	else
-		link->shard->lmtp_idle_count--;
+	lmtp_pool_remove_lost(lmtp_link_of(link), why);
 }
 
 static void lmtp_ready(struct lmtp_link *l)
 {
 	fe_link_set_ready(&l->base);
-	l->events->on_ready(l->arg);
+	lmtp_pool_add_ready(l);
 }
 
 static void send_lhlo(struct lmtp_link *l)
@@ -81,9 +70,9 @@ static void lmtp_line(struct fe_link *link, struct bytes line)
 		fe_link_fail(link, "what is said is not LMTP");
 	} else if (r.code == 421) {
 		link->end = master_end_of(r.text);
-		l->is_shed = outcome_of_temporary_error(r.text) == OUTCOME_SHED;
+		l->is_shed = outcome_of_lmtp(&link->report, &r) == OUTCOME_SHED;
 		fe_link_fail(link, l->is_shed ? "the backend has too many connections" : "the backend is closing");
-	} else if (l->events == NULL) {
+	} else if (link->state == LINK_READY && l->lease == NULL) {
 		fe_link_fail(link, "words nobody asked for");
 	} else if (link->state == LINK_CAPABILITIES) {
 		if (r.code == 250)
@@ -98,7 +87,7 @@ static void lmtp_line(struct fe_link *link, struct bytes line)
 	} else if (!r.is_last) {
 		return;
 	} else if (link->state == LINK_READY) {
-		l->events->on_reply(l->arg, &r);
+		l->lease->events->on_reply(l->lease->arg, &r);
 	} else if (link->state == LINK_AUTH) {
 		auth_reply(l, &r);
 	} else if (r.code == 220) {
@@ -122,7 +111,6 @@ static void lmtp_connected(struct fe_link *link)
 
 static void lmtp_link_fini(struct fe_link *link)
 {
-	timer_free(&lmtp_link_of(link)->again);
 	buffer_fini(&lmtp_link_of(link)->mechanisms);
 }
 
@@ -140,46 +128,9 @@ static const struct fe_link_protocol lmtp_protocol = {
 	.fini = lmtp_link_fini,
 };
 
-static void ready_again(void *arg)
+struct lmtp_link *lmtp_link_dial(struct fe_shard *sh, const char *server, const char *address)
 {
-	struct lmtp_link *l = arg;
-
-	timer_free(&l->again);
-	if (!l->base.is_ended && l->events != NULL)
-		l->events->on_ready(l->arg);
-}
-
-/* NULL: the pool has none. Its owner is called from the loop, as for a new link. */
-static struct lmtp_link *reuse_idle(struct fe_shard *sh, const char *address)
-{
-	LIST_EACH(m, &sh->lmtp_idle)
-	{
-		struct lmtp_link *l = LIST_OBJECT(m, struct lmtp_link, base.in_shard);
-
-		if (strcmp(l->base.address, address) != 0)
-			continue;
-		list_remove(m);
-		list_push(&sh->links, m);
-		sh->lmtp_idle_count--;
-		fe_link_set_timeout(&l->base, FE_LINK_REPLY_MS);
-		fe_link_check_master(&l->base);
-		l->again = timer_new(sh->loop, ready_again, l);
-		timer_start(l->again, 0, 0);
-		return l;
-	}
-	return NULL;
-}
-
-struct lmtp_link *lmtp_link_take(struct fe_shard *sh, const char *server, const char *address,
-                                 const struct lmtp_link_events *events, void *arg)
-{
-	struct lmtp_link *l = reuse_idle(sh, address);
-
-	if (l == NULL)
-		l = fe_link_dial(&lmtp_protocol, sh, server, address, "");
-	l->events = events;
-	l->arg = arg;
-	return l;
+	return fe_link_dial(&lmtp_protocol, sh, server, address, "");
 }
 
 static void message_sent(void *arg)
@@ -191,26 +142,4 @@ void lmtp_link_write_message(struct lmtp_link *l, struct fe_message *m)
 {
 	m->refs++;
 	conn_write_lent(l->base.conn, buffer_bytes(&m->wire), message_sent, m);
-}
-
-void lmtp_link_release(struct lmtp_link *l, bool is_clean)
-{
-	struct fe_shard *sh = l->base.shard;
-
-	l->events = NULL;
-	if (!is_clean || l->base.is_ended || sh->is_ending || sh->lmtp_idle_count >= IDLE_MAX) {
-		fe_link_abort(&l->base);
-		return;
-	}
-	list_remove(&l->base.in_shard);
-	list_push(&sh->lmtp_idle, &l->base.in_shard);
-	sh->lmtp_idle_count++;
-	fe_link_set_timeout(&l->base, IDLE_MS);
-}
-
-void fe_lmtp_end_idle(struct fe_shard *sh)
-{
-	while (!list_is_empty(&sh->lmtp_idle))
-		fe_link_close(LIST_OBJECT(sh->lmtp_idle.next, struct fe_link, in_shard), BYTES_LIT("QUIT\r\n"));
-	sh->lmtp_idle_count = 0;
 }

@@ -117,6 +117,7 @@ void fe_lmtp_cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 {
 	struct fe_lmtp *s = fe_lmtp_of(line);
 
+	lmtp_turn_name(cmd->address, s->turn_name);
 	if (s->has_mail && fe_lmtp_probe_rcpt(s, cmd->address))
 		return;
 	if (!s->has_mail) {

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
-#include "fe_lmtp.h"
+#include "fe_lmtp_pool.h"
 #include "lmtp_data.h"
 #include "outcomes.h"
 #include "peer_link.h"
@@ -23,7 +23,7 @@ struct running_relay {
 	struct fe_session base; /* so that it ends when the frontend stops */
 	struct lmtp_relay relay;
 	struct buffer wire;
-	struct lmtp_link *link; /* NULL: there is none yet, or it is lost */
+	struct lmtp_lease lease;
 	struct timer *timer;
 	bool has_begun;
 	unsigned replies;
@@ -32,8 +32,7 @@ struct running_relay {
 static void end_relay(struct running_relay *r, const char *why)
 {
 	r->relay.done(r->base.shard->fe, &r->relay, why);
-	if (r->link != NULL)
-		lmtp_link_release(r->link, why == NULL);
+	lmtp_lease_end(&r->lease, why == NULL);
 	list_remove(&r->base.in_shard);
 	timer_free(&r->timer);
 	buffer_fini(&r->wire);
@@ -46,12 +45,12 @@ static void send_relay_envelope(void *arg)
 	struct buffer out = { 0 };
 
 	buffer_add_str(&out, "MAIL FROM:<>\r\n");
-	if (r->link->has.probe)
+	if (r->lease.link->has.probe)
 		buffer_addf(&out, "RCPT TO:<" PROBE_ADDRESS_PREFIX "%s@localhost> XROOST-PROBE\r\nDATA\r\n",
 		            r->relay.id);
 	else
 		buffer_add_str(&out, "RSET\r\n");
-	conn_write_buffer(r->link->base.conn, &out);
+	conn_write_buffer(r->lease.link->base.conn, &out);
 }
 
 static void read_relay_reply(void *arg, const struct lmtp_reply *reply)
@@ -66,8 +65,8 @@ static void read_relay_reply(void *arg, const struct lmtp_reply *reply)
 		r->relay.is_shed = reply->code == 452;
 		end_relay(r, why);
 	} else if (step == RELAY_DATA) {
-		conn_write(r->link->base.conn, buffer_bytes(&r->wire));
-	} else if (step == (r->link->has.probe ? RELAY_MESSAGE : RELAY_RCPT_OR_RSET)) {
+		conn_write(r->lease.link->base.conn, buffer_bytes(&r->wire));
+	} else if (step == (r->lease.link->has.probe ? RELAY_MESSAGE : RELAY_RCPT_OR_RSET)) {
 		end_relay(r, NULL);
 	}
 }
@@ -76,16 +75,15 @@ static void relay_link_lost(void *arg, enum master_end end, const char *why)
 {
 	struct running_relay *r = arg;
 
-	r->relay.is_shed = r->link->is_shed;
-	r->relay.is_refused = r->link->is_refused;
-	r->link = NULL;
+	r->relay.is_shed = r->lease.is_shed;
+	r->relay.is_refused = r->lease.is_refused;
 	end_relay(r, why);
 }
 
 /* The timer begins the relay, and then limits it. */
 static void on_relay_timer(void *arg)
 {
-	static const struct lmtp_link_events relay_events = { send_relay_envelope, read_relay_reply, relay_link_lost };
+	static const struct lmtp_lease_events relay_events = { send_relay_envelope, read_relay_reply, relay_link_lost };
 	struct running_relay *r = arg;
 	struct fe_shard *sh = r->base.shard;
 	char address[LOCATIONS_ADDRESS_MAX];
@@ -99,7 +97,8 @@ static void on_relay_timer(void *arg)
 	} else {
 		r->has_begun = true;
 		timer_start(r->timer, r->relay.timeout_ms, 0);
-		r->link = lmtp_link_take(sh, r->relay.server, address, &relay_events, r);
+		r->lease = (struct lmtp_lease){ .events = &relay_events, .arg = r };
+		lmtp_lease_begin(&r->lease, sh, r->relay.server, address);
 	}
 }
 

@@ -7,6 +7,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "deferrals.h"
+#include "fe_lmtp_pool.h"
 #include "fe_part.h"
 #include "net_address.h"
 #include "policy.h"
@@ -186,14 +187,15 @@ static void reset_line(struct line_session *line)
 /* Read on, as far as what has come allows. */
 static void run(struct line_session *line)
 {
-	const uint64_t until = line_session_slice_end();
+	struct lmtp_slice slice = { .until_ns = line_session_slice_end() };
+	struct fe_lmtp *s = fe_lmtp_of(line);
 	bool goes_on = true;
 
 	while (goes_on) {
 		if (line->state == LINE_COMMAND || line->state == LINE_SASL)
-			goes_on = line_session_has_time(line, until) && line_session_read(line);
+			goes_on = lmtp_slice_allows_command(&slice, line, s->turn_name) && line_session_read(line);
 		else
-			goes_on = line->state == FLMTP_BODY && fe_lmtp_read_body(fe_lmtp_of(line));
+			goes_on = line->state == FLMTP_BODY && fe_lmtp_read_body(s);
 	}
 }
 
@@ -285,5 +287,5 @@ const struct fe_part fe_lmtp_part = {
 	.processes = FE_IN_FRONTEND,
 	FE_SERVICES({ .key = "lmtp_listen", .accept = fe_lmtp_accept, LMTP_SERVICE },
 	            { .key = "lmtpsocket", .is_local = true, .accept = fe_lmtp_accept, LMTP_SERVICE }),
-	.end_shard = fe_lmtp_end_idle,
+	.end_shard = lmtp_pools_stop,
 };

@@ -6,6 +6,7 @@
 #include "fe_lmtp.h"
 #include "lmtp_commands.h"
 #include "lmtp_data.h"
+#include "lmtp_turn.h"
 
 /* The states in which no line is read; else the session is in one of enum line_state. */
 enum fe_lmtp_state {
@@ -34,6 +35,7 @@ struct fe_lmtp {
 	struct fe_lmtp_turn turn;
 	struct fe_recipient *rcpts;
 	size_t rcpt_count, rcpt_cap;
+	char turn_name[LMTP_TURN_NAME_SIZE]; /* of the latest RCPT */
 	struct fe_lookup lookup;
 	struct buffer waiting; /* the address, while FLMTP_LOOKING_UP */
 	bool waiting_ignores_quota;

@@ -6,6 +6,7 @@ layer_sources += files(
   'fe_lmtp_delivery.c',
   'fe_lmtp_link.c',
   'fe_lmtp_message.c',
+  'fe_lmtp_pool.c',
   'fe_lmtp_probe.c',
   'fe_lmtp_rcpt.c',
   'fe_lmtp_relay.c',

@@ -17,17 +17,20 @@
 #define LOCATIONS_ADDRESS_MAX (SERVICE_ADDRESS_MAX + 1)
 #define LOCATIONS_SERVER_MAX 256
 
+struct complaint;
 struct locations;
 
 /* Called on the home loop. SERVER is lent during the call.
  *
  * changed  a server has another master, or none; or is heard of for the first time, be it as the place of a mailbox
- * doubted  the directory has lost the connection of a server's master, or a frontend has complained about it
+ * doubted  the directory has lost the connection of a server's master
+ * complained  a frontend, which may be this one, has complained about a master
  * gone     a server of which the directory knows no members is no mailbox's place any more, in a whole list
  * whole    the list is complete and current */
 struct locations_events {
 	void (*changed)(void *arg, struct bytes server);
 	void (*doubted)(void *arg, struct bytes server);
+	void (*complained)(void *arg, const struct complaint *c);
 	void (*gone)(void *arg, struct bytes server);
 	void (*whole)(void *arg);
 	/* The interim copy has begun to answer. */
@@ -139,8 +142,9 @@ bool locations_set_silent(struct locations *p, const char *server, const char *a
 /* A connected, in-sync member of SERVER other than its master. They take turns. False: there is none. */
 bool locations_partner(struct locations *p, const char *server, size_t turn, char member_r[LOCATIONS_SERVER_MAX],
                        struct services *at_r);
-/* Send a complaint (complaint_line.h). False: the directory is down, or of an earlier release. On the home loop. */
-bool locations_complain(struct locations *p, const char *server, const char *partner, bool is_silent);
+/* Send C (complaint_line.h) about SERVER's present term. False: the directory is down, or of an earlier release. On the
+ * home loop. */
+bool locations_complain(struct locations *p, const char *server, const struct complaint *c);
 /* The server whose name comes first; false: none is known. */
 bool locations_first_server(struct locations *p, char server_r[LOCATIONS_SERVER_MAX]);
 /* The server whose name comes next behind AFTER, which may be SERVER_R; false: there is none. */

@@ -36,22 +36,30 @@ bool locations_partner(struct locations *p, const char *server, size_t turn, cha
 	return w != NULL;
 }
 
-bool locations_complain(struct locations *p, const char *server, const char *partner, bool is_silent)
+bool locations_complain(struct locations *p, const char *server, const struct complaint *c)
 {
 	char address[LOCATIONS_ADDRESS_MAX];
-	struct buffer text = { 0 };
+	struct bytes args[COMPLAINT_ARGS];
+	struct arena arena = { 0 };
 	uint64_t epoch;
+	unsigned level;
 	bool is_sent;
 
-	if (p->client == NULL || p->part != LOCATIONS_ONLY ||
-	    mupdate_client_level(p->client) < MUPDATE_LEVEL_COMPLAINTS)
+	if (p->client == NULL || p->part != LOCATIONS_ONLY)
+		return false;
+	level = mupdate_client_level(p->client);
+	if (level < (c->stance == STANCE_COMPLAINS ? MUPDATE_LEVEL_COMPLAINTS : MUPDATE_LEVEL_VOTES))
 		return false;
 	(void)locations_master(p, server, SERVICE_IMAP, address, &epoch);
-	buffer_add_u64(&text, epoch);
-	is_sent = mupdate_client_send(p->client, "XUNSERVED",
-	                              (struct bytes[]){ bytes_of(server), buffer_bytes(&text), bytes_of(partner),
-	                                                complaint_symptom(is_silent) },
-	                              4, NULL, NULL, NULL);
-	buffer_fini(&text);
+	args[0] = bytes_of(server);
+	args[1] = bytes_of(arena_printf(&arena, "%llu", (unsigned long long)epoch));
+	args[2] = c->partner;
+	args[3] = complaint_detail(c);
+	args[4] = bytes_of(arena_printf(&arena, "%llu", (unsigned long long)c->kinds));
+	args[5] = bytes_of(arena_printf(&arena, "%llu", (unsigned long long)c->age_ms));
+	is_sent = mupdate_client_send(p->client, complaint_word(c), args,
+	                              level >= MUPDATE_LEVEL_VOTES ? COMPLAINT_ARGS : COMPLAINT_RELEASED_ARGS, NULL,
+	                              NULL, NULL);
+	arena_fini(&arena);
 	return is_sent;
 }

@@ -372,12 +372,12 @@ static void on_node(void *arg, const struct node_line *n)
 		p->o.events->doubted(p->o.arg, n->server);
 }
 
-/* A frontend without clients has a vote too, so it has to find out. */
 static void on_complaint(void *arg, const struct complaint *c)
 {
 	struct locations *p = arg;
 
-	p->o.events->doubted(p->o.arg, c->server);
+	if (c->stance == STANCE_COMPLAINS)
+		p->o.events->complained(p->o.arg, c);
 }
 
 static void welcomed(void *arg, enum mupdate_outcome outcome, struct bytes text)

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "clock.h"
 #include "config_keys.h"
 #include "fe_part.h"
 #include "json.h"
@@ -20,6 +21,8 @@
 
 #define MONITOR_RESTING_MS 5000
 #define MONITOR_ALERT_MS 50
+#define MONITOR_BEHIND_MS 500
+#define MONITOR_CUT_OFF_MS 3000 /* longer than a reconnection after a restart of the directory */
 #define MONITOR_PAGE_MS 500
 #define CONCURRENT_RENEWALS 32
 
@@ -34,6 +37,7 @@ static struct {
 	struct login_call ping, reload;
 	struct renewal renewals[CONCURRENT_RENEWALS];
 	_Atomic(enum login_process_state) state;
+	_Atomic(uint64_t) behind_ms; /* since when it lacks changes and the directory; 0: it does not */
 	atomic_bool wants_probe;
 } monitor;
 
@@ -98,6 +102,17 @@ static void set_login_process_state(enum login_process_state state)
 		log_event(LOG_INFO, "frontend.login.back");
 }
 
+static void note_login_position(const struct login_message *pong)
+{
+	if ((pong->flags & WIRE_LACKS_POSITION) == 0) {
+		monitor.behind_ms = 0;
+		return;
+	}
+	if (monitor.behind_ms == 0)
+		monitor.behind_ms = clock_mono_ms();
+	timer_start(monitor.timer, MONITOR_BEHIND_MS, 0);
+}
+
 static void on_login_process_pong(void *arg, const struct login_message *m)
 {
 	const uint64_t renewal_ms = config_number(monitor.fe->config, "ticket_lifetime_s") * 1000 / 6;
@@ -112,6 +127,7 @@ static void on_login_process_pong(void *arg, const struct login_message *m)
 	set_login_process_state(LOGIN_PROCESS_READY);
 	timer_start_on_beat(monitor.timer, monitor.fe->home,
 	                    renewal_ms < MONITOR_RESTING_MS ? renewal_ms : MONITOR_RESTING_MS);
+	note_login_position(m);
 	ticket_store_retry();
 	for (struct renewal *r = monitor.renewals; r < monitor.renewals + CONCURRENT_RENEWALS; r++) {
 		if (r->ticket == 0)
@@ -121,9 +137,12 @@ static void on_login_process_pong(void *arg, const struct login_message *m)
 
 static void ping_login_process(void *arg)
 {
+	const uint64_t position = registry_required_position();
+
 	if (monitor.timer != NULL && monitor.ping.request.n == 0)
-		login_call_send(&monitor.ping,
-		                (struct login_message){ .kind = WIRE_PING, .code = registry_required_position() == 0 });
+		login_call_send(&monitor.ping, (struct login_message){ .kind = WIRE_PING,
+		                                                       .code = position == 0,
+		                                                       .position = position });
 }
 
 static void wake_login_monitor(void *home)
@@ -170,7 +189,8 @@ static void login_monitor_reload(struct frontend *fe)
 	if (monitor.timer == NULL)
 		return;
 	login_call_cancel(&monitor.reload);
-	login_call_send(&monitor.reload, (struct login_message){ .kind = WIRE_RELOAD });
+	login_call_send(&monitor.reload,
+	                (struct login_message){ .kind = WIRE_RELOAD, .position = registry_required_position() });
 }
 
 static void login_monitor_stop(struct frontend *fe)
@@ -191,6 +211,15 @@ static void login_monitor_close(struct frontend *fe)
 enum login_process_state login_monitor_state(void)
 {
 	return monitor.state;
+}
+
+bool login_monitor_is_cut_off(void)
+{
+	const uint64_t behind_ms = monitor.behind_ms;
+
+	if (monitor.state != LOGIN_PROCESS_READY || behind_ms == 0)
+		return false;
+	return clock_mono_ms() >= behind_ms + MONITOR_CUT_OFF_MS;
 }
 
 void login_monitor_probe(void)

@@ -10,6 +10,8 @@ extern const struct fe_part login_monitor_part;
 
 /* Any thread, also without a login process. The last one waits for half a second at most. */
 enum login_process_state login_monitor_state(void);
+/* Whether it refuses logins, because it cannot fetch changes of the accounts that the frontend has. */
+bool login_monitor_is_cut_off(void);
 /* With the next request for its status, the login process tries its own account at the backends. */
 void login_monitor_probe(void);
 void login_monitor_metrics(struct buffer *to);

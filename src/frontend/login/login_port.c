@@ -113,11 +113,14 @@ static void begin_channel_lookup(struct frontend_channel *ch, const struct login
 		try_source_lookup(l);
 }
 
-static void answer_ping(const struct frontend *fe, struct conn *c, uint64_t id)
+static void answer_ping(const struct frontend *fe, struct conn *c, const struct login_message *ping)
 {
 	const struct readiness now = role_readiness(fe->role);
+	struct login_message pong = { .id = ping->id, .code = readiness_allows(&now, GATE_TAKEOVER) };
 
-	login_message_send(c, &(struct login_message){ .id = id, .code = readiness_allows(&now, GATE_TAKEOVER) });
+	if (registry_cannot_reach_position(ping->position))
+		pong.flags = WIRE_LACKS_POSITION;
+	login_message_send(c, &pong);
 }
 
 static void answer_status(struct frontend *fe, struct conn *c, uint64_t id)
@@ -150,11 +153,11 @@ static void handle_channel_message(struct frontend_channel *ch, const struct log
 	case WIRE_PING:
 		if (m->code != 0)
 			registry_waive_positions();
-		answer_ping(fe, c, m->id);
+		answer_ping(fe, c, m);
 		break;
 	case WIRE_RELOAD:
 		(void)kill(getpid(), SIGHUP);
-		answer_ping(fe, c, m->id);
+		answer_ping(fe, c, m);
 		break;
 	case WIRE_STATUS:
 		if (m->code != 0)

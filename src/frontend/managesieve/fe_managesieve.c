@@ -17,6 +17,7 @@
 #include "missing.h"
 #include "outcomes.h"
 #include "peer_link.h"
+#include "reply_outcome.h"
 #include "sieve_config.h"
 #include "sieve_link.h"
 
@@ -175,7 +176,10 @@ static void task_answered(void *arg, struct bytes lines, const struct managesiev
 	struct fe_sieve *s = arg;
 
 	if (bytes_equal_nocase_str(last->code, "TRYLATER"))
-		timed_request_end(&s->timed, OUTCOME_FAILED, BYTES_LIT("its master replies TRYLATER"));
+		timed_request_end(&s->timed,
+		                  outcome_of_temporary_error(&sieve_link_base(s->link)->report,
+		                                             managesieve_reply_explanation(lines)),
+		                  bytes_trim(lines));
 	else
 		timed_request_end(&s->timed, last->status == MANAGESIEVE_OK ? OUTCOME_SERVED : OUTCOME_IGNORED,
 		                  BYTES_NONE);
@@ -195,6 +199,7 @@ static void task_link_lost(void *arg, const char *why, bool may_repeat)
 {
 	struct fe_sieve *s = arg;
 
+	timed_request_refused(&s->timed, outcome_of_scope(sieve_link_base(s->link)->refusal));
 	s->link = NULL;
 	if (s->task.kind == TASK_NONE)
 		return;
@@ -222,7 +227,7 @@ static void task_send(struct fe_sieve *s)
 			task_retry(s, "the server has no master");
 		return;
 	}
-	if (s->link != NULL && !bytes_equal_str(bytes_of(address), sieve_link_address(s->link)))
+	if (s->link != NULL && !bytes_equal_str(bytes_of(address), sieve_link_base(s->link)->address))
 		sieve_link_drop(&s->link);
 	if (s->link == NULL && peer_link_rests(address)) {
 		task_retry(s, "TLS with the server fails");

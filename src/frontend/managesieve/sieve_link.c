@@ -5,7 +5,7 @@
 #include "base64.h"
 #include "fe_link.h"
 #include "log.h"
-#include "ticket_store.h"
+#include "reply_outcome.h"
 
 struct sieve_link {
 	struct fe_link base;
@@ -93,7 +93,7 @@ static void slink_setup_answered(struct sieve_link *l, struct bytes lines, const
 		          LOG_BYTES("answer", bytes_trim(lines)));
 		slink_give_up(l, "it refuses proxy_authname");
 	} else if (r->status != MANAGESIEVE_OK) {
-		fe_link_fail(&l->base, ticket_store_refused(l->base.ticket, lines, "it has a problem"));
+		fe_link_refused(&l->base, managesieve_reply_explanation(lines), "it has a problem");
 	} else if (l->base.state == LINK_GREETING) {
 		slink_greeted(l, lines);
 	} else if (l->base.state == LINK_STARTTLS) {
@@ -112,7 +112,8 @@ static void slink_answered(struct sieve_link *l, struct bytes lines, const struc
 	struct bytes challenge;
 
 	if (r->status == MANAGESIEVE_BYE || l->request == NULL) {
-		fe_link_fail(&l->base, "it is not the master, or does not have the user");
+		fe_link_refused(&l->base, managesieve_reply_explanation(lines),
+		                "it is not the master, or does not have the user");
 	} else if (l->base.state == LINK_READY) {
 		l->request = NULL;
 		fe_link_set_timeout(&l->base, 0);
@@ -131,6 +132,10 @@ static void slink_take_line(struct sieve_link *l, size_t size)
 	struct managesieve_response r;
 	struct buffer lines;
 
+	if (cause_line_read(&l->base.report, bytes_sub(conn_input(l->base.conn), 0, size))) {
+		conn_consume(l->base.conn, size);
+		return;
+	}
 	buffer_add(&l->answer, bytes_sub(conn_input(l->base.conn), 0, size));
 	conn_consume(l->base.conn, size);
 	r = managesieve_read_response(bytes_from(buffer_bytes(&l->answer), l->answer.n - size));
@@ -209,7 +214,7 @@ struct sieve_link *sieve_link_dial(struct fe_shard *shard, const char *server, c
 	return l;
 }
 
-const char *sieve_link_address(const struct sieve_link *l)
+const struct fe_link *sieve_link_base(const struct sieve_link *l)
 {
-	return l->base.address;
+	return &l->base;
 }

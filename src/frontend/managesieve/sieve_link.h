@@ -3,6 +3,7 @@
 #ifndef ROOST_FRONTEND_MANAGESIEVE_SIEVE_LINK_H
 #define ROOST_FRONTEND_MANAGESIEVE_SIEVE_LINK_H
 
+#include "fe_link.h"
 #include "frontend_private.h"
 #include "managesieve_front.h"
 
@@ -27,7 +28,7 @@ struct sieve_link_events {
 /* The strings are copied; OWNER lives for ever. */
 struct sieve_link *sieve_link_dial(struct fe_shard *shard, const char *server, const char *address, const char *user,
                                    uint64_t ticket, const struct sieve_link_events *owner, void *arg);
-const char *sieve_link_address(const struct sieve_link *l);
+const struct fe_link *sieve_link_base(const struct sieve_link *l);
 /* R is borrowed until an event, or until the link is dropped. */
 void sieve_link_ask(struct sieve_link *l, struct sieve_request *r);
 /* No event comes after. Sets *L to NULL; NULL is allowed. */

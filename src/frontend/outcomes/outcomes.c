@@ -38,6 +38,7 @@ void outcomes_reset_row(struct table_row *row)
 {
 	if (row == NULL)
 		return;
+	row->trend = (struct outcome_trend){ 0 };
 	(void)pthread_mutex_lock(&row->shared.lock);
 	outcome_row_reset(&row->shared.row, clock_mono_ms());
 	(void)pthread_mutex_unlock(&row->shared.lock);
@@ -83,6 +84,7 @@ void outcomes_reset(struct outcomes *o, struct bytes server, bool exists)
 	s->has_changed = s->has_changed || s->probes[TRAFFIC_IMAP].ended_ms != 0;
 	s->term_ms = clock_mono_ms();
 	memset(s->probes, 0, sizeof(s->probes));
+	s->received.kinds = 0;
 	for (enum traffic_kind kind = 0; kind < TRAFFIC_KINDS; kind++)
 		outcomes_reset_row(s->rows[kind]);
 	outcomes_end_complaint(s);
@@ -136,6 +138,7 @@ static void add_failed_probe(struct row_verdict *j, enum outcome_state state, ui
 /* The row's sample of users is replaced all the time, so it does not know when a long trouble began. */
 static void date_trouble(struct table_row *row, struct row_verdict *j, uint64_t answered_ms, uint64_t now_ms)
 {
+	outcome_trend_add(&row->trend, &j->v, j->is_overloaded, now_ms);
 	if (j->v.state == OUTCOMES_OK) {
 		if (answered_ms > row->seen_ms)
 			row->seen_ms = 0;

@@ -39,6 +39,8 @@ void outcomes_reset(struct outcomes *o, struct bytes server, bool exists);
 /* The login that learns a server's capabilities is the probe of IMAP. */
 void outcomes_begin_login(struct outcomes *o, const char *server);
 void outcomes_note_login(struct outcomes *o, const char *server, const char *address, struct probe_result result);
+/* A frontend has complained. This one examines that master too, and may abstain or object. */
+void outcomes_note_complaint(struct outcomes *o, const struct complaint *c);
 
 /* Any thread: */
 

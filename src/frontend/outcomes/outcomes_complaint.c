@@ -1,8 +1,10 @@
 /* outcomes_complaint.c - reports a master that gives this frontend no service, and names an in-sync member that greets
- * it. The directory passes the complaint on, and that member decides (relief.h). */
+ * it. The directory passes the complaint on, and that member decides (relief.h). A frontend that has no requests of the
+ * kinds that fail at another one abstains. */
 #include <string.h>
 #include <sys/param.h>
 
+#include "clock.h"
 #include "log.h"
 #include "outcomes_private.h"
 #include "separation.h"
@@ -12,6 +14,11 @@
 #define MAX_RETURN_WAIT_MS 9000
 #define COMPLAINT_EAGER_MS 20000
 #define COMPLAINT_GAP_MS 4000
+#define COMPLAINT_CURRENT_MS 7000
+/* Connections may still be stalled for this long after a fault of the network has ended. */
+#define LINK_SUSPECT_MS 30000
+
+_Static_assert(TRAFFIC_IMAP == 0 && TRAFFIC_LMTP == 1 && TRAFFIC_HTTP == 4, "complaints carry these numbers");
 
 static const enum service service_of_traffic[TRAFFIC_KINDS] = {
 	[TRAFFIC_IMAP] = SERVICE_IMAP,   [TRAFFIC_LMTP] = SERVICE_LMTP, [TRAFFIC_POP3] = SERVICE_POP3,
@@ -66,15 +73,17 @@ static void begin_partner_check(struct server_outcomes *s, uint64_t now_ms)
 	}
 }
 
-static void send_complaint(struct server_outcomes *s, const struct row_verdict *j, uint64_t now_ms)
+static void send_complaint(struct server_outcomes *s, struct complaint c, const char *why, uint64_t now_ms)
 {
-	if (!locations_complain(s->owner->fe->locations, s->name, s->partner.member,
-	                        !j->probe_fails && j->v.is_silent) ||
-	    s->complaining_ms != 0)
+	c.partner = bytes_of(s->partner.member);
+	if (!locations_complain(s->owner->fe->locations, s->name, &c))
 		return;
-	s->complaining_ms = now_ms;
-	log_event(LOG_WARNING, "frontend.server.unserved", LOG_STR("server", s->name),
-	          LOG_STR("partner", s->partner.member), LOG_STR("why", j->why));
+	if (s->voting_ms != 0)
+		return;
+	s->voting_ms = now_ms;
+	if (c.stance == STANCE_COMPLAINS)
+		log_event(LOG_WARNING, "frontend.server.unserved", LOG_STR("server", s->name),
+		          LOG_STR("partner", s->partner.member), LOG_STR("why", why));
 }
 
 void outcomes_end_complaint(struct server_outcomes *s)
@@ -83,7 +92,7 @@ void outcomes_end_complaint(struct server_outcomes *s)
 	s->partner.turn = 0;
 	s->partner.trusted_ms = 0;
 	map_fini(&s->partner.silences);
-	s->complaining_ms = 0;
+	s->voting_ms = 0;
 }
 
 /* When a fault ends for both members, the partner may greet first, so the master gets time to pass a probe. Like
@@ -101,10 +110,13 @@ static void judge_partner(struct partner_check *p, bool has_greeted, uint64_t no
 	}
 }
 
-static void continue_complaint(struct server_outcomes *s, const struct row_verdict *j, uint64_t now_ms)
+static void continue_complaint(struct server_outcomes *s, const struct complaint *c, const char *why, uint64_t now_ms)
 {
 	struct partner_check *p = &s->partner;
 
+	if (s->stance != c->stance)
+		s->voting_ms = 0;
+	s->stance = c->stance;
 	if (p->member[0] != '\0') {
 		const bool has_greeted = has_partner_greeted(p);
 
@@ -117,12 +129,11 @@ static void continue_complaint(struct server_outcomes *s, const struct row_verdi
 			for (enum traffic_kind kind = 0; outcomes_is_probed(s->owner, kind); kind++)
 				s->probes[kind].is_wanted = true;
 		} else if (has_greeted) {
-			send_complaint(s, j, now_ms);
+			send_complaint(s, *c, why, now_ms);
 		}
 		end_partner_check(p);
 	}
-	if (s->complaining_ms == 0 || now_ms < s->complaining_ms + COMPLAINT_EAGER_MS ||
-	    now_ms >= p->began_ms + COMPLAINT_GAP_MS)
+	if (s->voting_ms == 0 || now_ms < s->voting_ms + COMPLAINT_EAGER_MS || now_ms >= p->began_ms + COMPLAINT_GAP_MS)
 		begin_partner_check(s, now_ms);
 }
 
@@ -145,30 +156,162 @@ static bool may_have_wrong_password(const struct server_outcomes *s)
 	return true;
 }
 
-bool outcomes_consider_complaint(struct server_outcomes *s, uint64_t now_ms)
+/* The kinds of probes that do not prove that this frontend's link has worked since SINCE_MS. Nobody who makes such
+ * probes abstains, so one broken link moves nothing. */
+static uint64_t suspect_probes(const struct server_outcomes *s, uint64_t since_ms, uint64_t now_ms)
 {
-	struct row_verdict worst = { 0 };
-	bool is_overloaded = false, is_broken = false, has_trouble = false;
-	bool is_excused = is_login_process(s->owner->fe->config) || outcomes_has_hung_loop(s->owner, now_ms) ||
-	                  may_have_wrong_password(s);
+	uint64_t kinds = 0;
+
+	for (enum traffic_kind kind = 0; outcomes_is_probed(s->owner, kind); kind++) {
+		const struct probe_state *p = &s->probes[kind];
+		const bool has_failed = p->failed_ms != 0 && now_ms < p->failed_ms + LINK_SUSPECT_MS;
+		const bool hangs = p->began_ms != 0 && now_ms >= p->began_ms + PARTNER_CHECK_MS;
+
+		if (has_failed || hangs || p->ended_ms < since_ms)
+			kinds |= COMPLAINT_PROBES(kind);
+	}
+	return kinds;
+}
+
+static bool has_served(struct table_row *row, enum outcome_group group, uint64_t since_ms, uint64_t now_ms)
+{
+	bool result;
+
+	if (row == NULL)
+		return false;
+	(void)pthread_mutex_lock(&row->shared.lock);
+	result = outcome_row_has_served(&row->shared.row, group, since_ms, now_ms);
+	(void)pthread_mutex_unlock(&row->shared.lock);
+	return result;
+}
+
+/* The kinds for which this frontend cannot testify that the master has worked since SINCE_MS. */
+static uint64_t unserved_kinds(const struct server_outcomes *s, uint64_t since_ms, uint64_t now_ms)
+{
+	uint64_t kinds = outcomes_is_probed(s->owner, TRAFFIC_LMTP) ? 0 : COMPLAINT_PROBES(TRAFFIC_LMTP);
 
 	for (enum traffic_kind kind = 0; kind < TRAFFIC_KINDS; kind++) {
-		if (s->rows[kind] != NULL) {
-			const struct row_verdict j = outcomes_judge(s, kind, now_ms);
-
-			is_excused = is_excused || j.is_shedding;
-			is_overloaded = is_overloaded || j.is_overloaded;
-			has_trouble = has_trouble || j.probe_fails || j.v.blames_server;
-			if ((!j.probe_fails && !j.v.blames_server) || !can_move_affect(s, kind))
-				continue;
-			is_broken = is_broken || j.probe_fails_quickly;
-			if (!worst.probe_fails)
-				worst = j;
-		}
+		if (!has_served(s->rows[kind], OUTCOME_GROUP_ALL, since_ms, now_ms))
+			kinds |= COMPLAINT_REQUESTS(kind);
+		if (!has_served(s->rows[kind], OUTCOME_GROUP_WRITES, since_ms, now_ms))
+			kinds |= COMPLAINT_WRITES(kind);
 	}
-	if (worst.v.state == OUTCOMES_OK || is_excused || (is_overloaded && !is_broken))
+	return kinds;
+}
+
+static bool is_complaint_current(const struct server_outcomes *s, uint64_t now_ms)
+{
+	return s->received.kinds != 0 && now_ms < s->received.at_ms + COMPLAINT_CURRENT_MS;
+}
+
+static void consider_abstention(struct server_outcomes *s, uint64_t now_ms)
+{
+	struct complaint c = { .stance = STANCE_ABSTAINS };
+
+	if (is_complaint_current(s, now_ms))
+		c.kinds = unserved_kinds(s, s->received.since_ms, now_ms);
+	if (c.kinds == 0 || (s->received.kinds & ~c.kinds) != 0) {
 		outcomes_end_complaint(s);
-	else
-		continue_complaint(s, &worst, now_ms);
-	return has_trouble;
+		return;
+	}
+	continue_complaint(s, &c, "", now_ms);
+}
+
+static bool serves_users(struct server_outcomes *s, uint64_t now_ms)
+{
+	for (enum traffic_kind kind = 0; kind < TRAFFIC_KINDS; kind++) {
+		if (has_served(s->rows[kind], OUTCOME_GROUP_ALL, s->received.since_ms, now_ms))
+			return true;
+		if (s->rows[kind] != NULL && outcomes_judge(s, kind, now_ms).is_overloaded)
+			return true;
+	}
+	return false;
+}
+
+/* The probes of idle frontends also fail if the master is merely overloaded, which only a busy one can see. */
+static void consider_objection(struct server_outcomes *s, struct bytes partner, uint64_t now_ms)
+{
+	const struct complaint c = { .stance = STANCE_OBJECTS, .partner = partner };
+
+	if (!complaint_is_only_of_probes(s->received.kinds) || now_ms < s->objected_ms + PARTNER_CHECK_MS)
+		return;
+	if (s->voting_ms != 0 || !serves_users(s, now_ms))
+		return;
+	s->objected_ms = now_ms;
+	(void)locations_complain(s->owner->fe->locations, s->name, &c);
+}
+
+void outcomes_note_complaint(struct outcomes *o, const struct complaint *c)
+{
+	const uint64_t now_ms = clock_mono_ms();
+	struct server_outcomes *s;
+
+	(void)pthread_mutex_lock(&o->lock);
+	s = outcomes_server(o, c->server);
+	s->received.at_ms = now_ms;
+	s->received.since_ms = now_ms - MIN(now_ms, c->age_ms);
+	s->received.kinds = c->kinds;
+	consider_objection(s, c->partner, now_ms);
+	(void)pthread_mutex_unlock(&o->lock);
+	outcomes_doubt_server(s);
+}
+
+/* What the rows of one server show together. */
+struct server_trouble {
+	struct row_verdict worst; /* of the rows that a move could affect */
+	uint64_t kinds, since_ms;
+	bool exists, is_shedding, is_overloaded, is_broken;
+};
+
+static void add_row_trouble(struct server_outcomes *s, enum traffic_kind kind, struct server_trouble *t,
+                            uint64_t now_ms)
+{
+	const struct row_verdict j = outcomes_judge(s, kind, now_ms);
+
+	t->is_shedding |= j.is_shedding;
+	t->is_overloaded |= j.is_overloaded;
+	if (!j.probe_fails && !j.v.blames_server)
+		return;
+	t->exists = true;
+	if (!can_move_affect(s, kind))
+		return;
+	t->is_broken |= j.probe_fails_quickly;
+	t->since_ms = MAX(t->since_ms, j.v.since_ms);
+	if (j.probe_fails)
+		t->kinds |= COMPLAINT_PROBES(kind);
+	if (j.v.blames_server)
+		t->kinds |= j.v.group == OUTCOME_GROUP_WRITES ? COMPLAINT_WRITES(kind) : COMPLAINT_REQUESTS(kind);
+	if (!t->worst.probe_fails)
+		t->worst = j;
+}
+
+static bool is_excused(const struct server_outcomes *s, const struct server_trouble *t, uint64_t now_ms)
+{
+	if (is_login_process(s->owner->fe->config) || outcomes_has_hung_loop(s->owner, now_ms))
+		return true;
+	if (t->is_shedding || (t->is_overloaded && !t->is_broken))
+		return true;
+	return may_have_wrong_password(s);
+}
+
+bool outcomes_consider_complaint(struct server_outcomes *s, uint64_t now_ms)
+{
+	struct server_trouble t = { 0 };
+
+	for (enum traffic_kind kind = 0; kind < TRAFFIC_KINDS; kind++) {
+		if (s->rows[kind] != NULL)
+			add_row_trouble(s, kind, &t, now_ms);
+	}
+	if (is_excused(s, &t, now_ms)) {
+		outcomes_end_complaint(s);
+	} else if (t.kinds == 0) {
+		consider_abstention(s, now_ms);
+	} else {
+		const struct complaint c = { .is_silent = !t.worst.probe_fails && t.worst.v.is_silent,
+			                     .kinds = t.kinds | suspect_probes(s, t.since_ms, now_ms),
+			                     .age_ms = now_ms - MIN(now_ms, t.since_ms) };
+
+		continue_complaint(s, &c, t.worst.why, now_ms);
+	}
+	return t.exists || s->voting_ms != 0 || s->partner.member[0] != '\0';
 }

@@ -2,7 +2,9 @@
 #ifndef ROOST_FRONTEND_OUTCOMES_PRIVATE_H
 #define ROOST_FRONTEND_OUTCOMES_PRIVATE_H
 
+#include "complaint_line.h"
 #include "fe_knock.h"
+#include "outcome_trend.h"
 #include "outcomes.h"
 
 #define PROBED_KINDS 2
@@ -26,6 +28,7 @@ struct table_row {
 	struct shared_outcomes shared;
 	/* The present or last trouble, which continues across a failover that does not help. */
 	uint64_t since_ms, seen_ms;
+	struct outcome_trend trend; /* only for the status */
 };
 
 struct partner_check {
@@ -53,7 +56,12 @@ struct server_outcomes {
 	/* Only the home loop uses these. */
 	uint64_t doubted_ms;
 	struct partner_check partner;
-	uint64_t complaining_ms; /* since when; 0: it is not */
+	uint64_t voting_ms; /* since when it complains or abstains; 0: it does neither */
+	enum complaint_stance stance;
+	uint64_t objected_ms;
+	struct {
+		uint64_t at_ms, since_ms, kinds;
+	} received; /* the last complaint of any frontend */
 };
 
 struct outcomes {

@@ -16,11 +16,13 @@ struct reported_row {
 	struct row_verdict verdict;
 	struct outcome_counts minute, total;
 	uint64_t now_ms;
+	bool is_recurring;
 };
 typedef void reported_row_fn(void *arg, const struct reported_row *r);
 
 static void report_row(struct table_row *row, struct reported_row r, reported_row_fn *fn, void *arg)
 {
+	r.is_recurring = outcome_trend_apply(&row->trend, &r.verdict.v, r.now_ms);
 	(void)pthread_mutex_lock(&row->shared.lock);
 	r.minute = outcome_row_last_minute(&row->shared.row, r.now_ms);
 	r.total = row->shared.row.total;
@@ -67,6 +69,10 @@ static void write_row_json(void *to, const struct reported_row *r)
 	json_key_u64(to, "users", is_troubled ? j->v.users : 0);
 	json_key_string(to, "why", bytes_of(j->why));
 	json_key_bool(to, "refusing", j->is_hopeless);
+	if (j->probe_fails)
+		json_key_bool(to, "probe_fails", true);
+	if (r->is_recurring)
+		json_key_bool(to, "recurring", true);
 	for (size_t i = 0; i < OUTCOME_COUNTERS; i++)
 		json_key_u64(to, counter_names[i], r->minute.of[i]);
 	json_key_u64(to, "mean_ms", count > 0 ? r->minute.wait_ms / count : 0);

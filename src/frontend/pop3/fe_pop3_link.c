@@ -6,7 +6,7 @@
 #include "alloc.h"
 #include "fe_pop3.h"
 #include "log.h"
-#include "ticket_store.h"
+#include "reply_outcome.h"
 
 #define LAST_WORDS_MS 5000
 #define LINE_MAX_BYTES 8192
@@ -61,7 +61,7 @@ static void maildrop_answered(struct pop3_link *l, const struct pop3_reply *r)
 	struct fe_pop3 *s = l->session;
 
 	if (bytes_equal_nocase_str(r->code, "SYS/TEMP")) {
-		fe_link_fail(&l->base, "it is not the master any more, or has a problem");
+		fe_link_refused(&l->base, pop3_reply_explanation(r), "it is not the master any more, or has a problem");
 		return;
 	}
 	if (r->status != POP3_OK && s->relay.ticket != NULL) {
@@ -93,8 +93,7 @@ static void auth_answered(struct pop3_link *l, const struct pop3_reply *r)
 		fe_link_abort(&l->base);
 		fe_pop3_link_refused(s, r->text);
 	} else if (bytes_equal_nocase_str(r->code, "SYS/TEMP")) {
-		fe_link_fail(&l->base,
-		             ticket_store_refused(l->base.ticket, r->text, "it is not the master, or has a problem"));
+		fe_link_refused(&l->base, pop3_reply_explanation(r), "it is not the master, or has a problem");
 	} else if (l->asks_for_plain && l->base.initial != NULL) {
 		(void)fe_link_log_in(&l->base, false, BYTES_LIT("SCRAM-SHA-256"));
 	} else {
@@ -114,7 +113,7 @@ static void setup_line(struct fe_link *link, struct bytes line)
 	if (!pop3_reply_parse(line, &r))
 		fe_link_fail(link, "what it says is not POP3");
 	else if (link->state == LINK_GREETING && r.status != POP3_OK)
-		fe_link_fail(link, "it is not the master");
+		fe_link_refused(link, pop3_reply_explanation(&r), "it is not the master, or has too many connections");
 	else if (link->state == LINK_STARTTLS && r.status == POP3_OK)
 		fe_link_start_tls(link);
 	else if (link->state == LINK_GREETING || link->state == LINK_STARTTLS) /* STLS is tried once */
@@ -135,6 +134,22 @@ static void set_asked(struct pop3_link *l, bool is_asked)
 	l->is_asked = is_asked;
 }
 
+/* Returns how many bytes of IN were used, which is 0 if more are needed. */
+static size_t read_answer(struct pop3_link *l, struct bytes in)
+{
+	const struct fe_pop3_relay *r = &l->session->relay;
+	size_t end;
+
+	if (l->session->auth.line.state != FPOP3_RELAY || (r->has_answer && r->answer.is_in_text))
+		return fe_pop3_link_said(l->session, in);
+	end = bytes_find(in, '\n');
+	if (end == in.n && in.n <= POP3_ANSWER_LINE_MAX)
+		return 0;
+	if (end < in.n && cause_line_read(&l->base.report, bytes_sub(in, 0, end)))
+		return end + 1;
+	return fe_pop3_link_said(l->session, in);
+}
+
 static void pass(struct pop3_link *l)
 {
 	struct conn *client = l->session->auth.line.conn;
@@ -147,7 +162,7 @@ static void pass(struct pop3_link *l)
 			conn_pause(l->base.conn, true);
 			return;
 		}
-		used = fe_pop3_link_said(l->session, in);
+		used = read_answer(l, in);
 		if (l->base.is_ended)
 			return;
 		conn_consume(l->base.conn, used);

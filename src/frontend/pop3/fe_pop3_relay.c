@@ -218,9 +218,11 @@ size_t fe_pop3_relay_answer(struct fe_pop3 *s, struct bytes in)
 	result = pass_answer(s, in, &used);
 	timed_request_progress(&s->request);
 	if (result == POP3_ANSWER_OVER) {
+		const struct bytes line = bytes_trim(bytes_sub(in, 0, used));
+
 		timed_request_end(&s->request,
-		                  s->relay.answer.is_ok ? OUTCOME_SERVED : outcome_of_pop3(bytes_sub(in, 0, used)),
-		                  bytes_trim(bytes_sub(in, 0, used)));
+		                  s->relay.answer.is_ok ? OUTCOME_SERVED : outcome_of_pop3(&s->link->base.report, line),
+		                  line);
 		answered(s);
 	} else if (result == POP3_ANSWER_WRONG) {
 		fe_pop3_relay_given_up(s, "its answer is not what the client has the beginning of");

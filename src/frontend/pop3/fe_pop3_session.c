@@ -59,8 +59,11 @@ static const struct fe_session_class session_class = { notice, describe, NULL };
 
 static enum request_wait pop3_request_waits_for(const struct timed_request *r)
 {
-	return conn_pending(LIST_OBJECT(r, const struct fe_pop3, request)->auth.line.conn) > 0 ? REQUEST_EXCUSED
-	                                                                                       : REQUEST_WAITS;
+	const struct fe_pop3 *s = LIST_OBJECT(r, const struct fe_pop3, request);
+
+	if (s->link != NULL && cause_excuses_wait(&s->link->base.report))
+		return REQUEST_EXCUSED;
+	return conn_pending(s->auth.line.conn) > 0 ? REQUEST_EXCUSED : REQUEST_WAITS;
 }
 
 void fe_pop3_time_request(struct fe_pop3 *s, enum pop3_verb verb)
@@ -75,9 +78,9 @@ void fe_pop3_time_request(struct fe_pop3 *s, enum pop3_verb verb)
 
 /* ---- the way to the INBOX ---- */
 
-static void not_opened(struct fe_pop3 *s, const char *text)
+static void not_opened(struct fe_pop3 *s, enum outcome outcome, const char *text)
 {
-	timed_request_end(&s->request, outcome_of_pop3(bytes_of(text)), bytes_of(text));
+	timed_request_end(&s->request, outcome, bytes_of(text));
 	if (s->auth.line.state == FPOP3_RELAY) {
 		fe_pop3_relay_given_up(s, text);
 		return;
@@ -104,7 +107,7 @@ static void try_later(struct fe_pop3 *s, const char *why)
 	}
 	log_event(LOG_WARNING, "frontend.pop3.given_up", LOG_U64("conn", s->id), LOG_STR("server", s->server),
 	          LOG_STR("why", why));
-	not_opened(s, "-ERR [SYS/TEMP] your INBOX cannot be reached now, try again later");
+	not_opened(s, OUTCOME_FAILED, "-ERR [SYS/TEMP] your INBOX cannot be reached now, try again later");
 }
 
 static enum locations_result find_inbox(struct fe_pop3 *s, bool *is_active_r)
@@ -142,9 +145,10 @@ static void open_inbox(struct fe_pop3 *s)
 			return;
 		}
 		if (s->has_synced) {
-			not_opened(s, account_awaits_inbox(fe_pop3_frontend(s)->config, bytes_of(s->user))
-			                      ? "-ERR [SYS/TEMP] your INBOX is not ready yet, try again later"
-			                      : "-ERR [SYS/PERM] you have no INBOX");
+			not_opened(s, OUTCOME_IGNORED,
+			           account_awaits_inbox(fe_pop3_frontend(s)->config, bytes_of(s->user))
+			                   ? "-ERR [SYS/TEMP] your INBOX is not ready yet, try again later"
+			                   : "-ERR [SYS/PERM] you have no INBOX");
 			return;
 		}
 		s->has_synced = true;
@@ -205,7 +209,7 @@ void fe_pop3_link_refused(struct fe_pop3 *s, struct bytes text)
 	buffer_add_str(&line, "-ERR ");
 	buffer_add(&line, text);
 	buffer_add_u8(&line, '\0');
-	not_opened(s, (const char *)line.p);
+	not_opened(s, OUTCOME_IGNORED, (const char *)line.p);
 	buffer_fini(&line);
 }
 
@@ -220,6 +224,7 @@ void fe_pop3_link_lost(struct fe_pop3 *s, const char *why)
 		return;
 	}
 	if (state == FPOP3_OPENING || state == FPOP3_RELAY) {
+		timed_request_refused(&s->request, outcome_of_scope(l->base.refusal));
 		try_later(s, why);
 		return;
 	}

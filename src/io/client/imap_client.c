@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "released_texts.h"
 
 #define DEFAULT_IMAP_LIMIT (64u << 20)
 #define JOINED_WRITE_SIZE 16384 /* output up to this size is sent with one write */
@@ -157,25 +158,26 @@ static bool is_temporary_refusal(const struct imap_response *r)
 /* The first row that matches applies, and NULL matches anything. A row has a text only where released servers send no
  * distinct code, so those texts are a part of the protocol. */
 static const struct imap_error_row {
-	const char *status, *code, *text;
+	const char *status, *code;
+	enum released_text text;
 	enum imap_error error;
 } imap_error_rows[] = {
-	{ "BAD", NULL, "unknown command", IMAP_ERROR_UNKNOWN_COMMAND },
-	{ "NO", "", "unknown command", IMAP_ERROR_UNKNOWN_SYNC_COMMAND },
-	{ "NO", "NOPERM", "only frontends run", IMAP_ERROR_FRONTENDS_ONLY },
-	{ "NO", "CANNOT", "above it is not for mail", IMAP_ERROR_PARENT_NOT_MAIL },
-	{ NULL, "ALREADYEXISTS", NULL, IMAP_ERROR_ALREADY_EXISTS },
-	{ NULL, "CANNOT", NULL, IMAP_ERROR_CANNOT },
-	{ NULL, "EXPUNGEISSUED", NULL, IMAP_ERROR_EXPUNGE_ISSUED },
-	{ NULL, "NONEXISTENT", NULL, IMAP_ERROR_NONEXISTENT },
-	{ NULL, "SERVERBUG", NULL, IMAP_ERROR_SERVER_BUG },
-	{ NULL, "UNAVAILABLE", NULL, IMAP_ERROR_UNAVAILABLE },
-	{ NULL, "USEATTR", NULL, IMAP_ERROR_USE_ATTRIBUTE },
-	{ NULL, "XAGAIN", NULL, IMAP_ERROR_AGAIN },
-	{ NULL, "XINDEXING", NULL, IMAP_ERROR_INDEXING },
-	{ NULL, "XNOTMASTER", NULL, IMAP_ERROR_NOT_MASTER },
-	{ "BAD", NULL, NULL, IMAP_ERROR_BAD },
-	{ "NO", NULL, NULL, IMAP_ERROR_REFUSED },
+	{ "BAD", NULL, RELEASED_UNKNOWN_COMMAND, IMAP_ERROR_UNKNOWN_COMMAND },
+	{ "NO", "", RELEASED_UNKNOWN_COMMAND, IMAP_ERROR_UNKNOWN_SYNC_COMMAND },
+	{ "NO", "NOPERM", RELEASED_FRONTENDS_ONLY, IMAP_ERROR_FRONTENDS_ONLY },
+	{ "NO", "CANNOT", RELEASED_PARENT_NOT_MAIL, IMAP_ERROR_PARENT_NOT_MAIL },
+	{ NULL, "ALREADYEXISTS", RELEASED_ANY, IMAP_ERROR_ALREADY_EXISTS },
+	{ NULL, "CANNOT", RELEASED_ANY, IMAP_ERROR_CANNOT },
+	{ NULL, "EXPUNGEISSUED", RELEASED_ANY, IMAP_ERROR_EXPUNGE_ISSUED },
+	{ NULL, "NONEXISTENT", RELEASED_ANY, IMAP_ERROR_NONEXISTENT },
+	{ NULL, "SERVERBUG", RELEASED_ANY, IMAP_ERROR_SERVER_BUG },
+	{ NULL, "UNAVAILABLE", RELEASED_ANY, IMAP_ERROR_UNAVAILABLE },
+	{ NULL, "USEATTR", RELEASED_ANY, IMAP_ERROR_USE_ATTRIBUTE },
+	{ NULL, "XAGAIN", RELEASED_ANY, IMAP_ERROR_AGAIN },
+	{ NULL, "XINDEXING", RELEASED_ANY, IMAP_ERROR_INDEXING },
+	{ NULL, "XNOTMASTER", RELEASED_ANY, IMAP_ERROR_NOT_MASTER },
+	{ "BAD", NULL, RELEASED_ANY, IMAP_ERROR_BAD },
+	{ "NO", NULL, RELEASED_ANY, IMAP_ERROR_REFUSED },
 };
 
 static enum imap_error classify_imap_response(const struct imap_response *r)
@@ -185,7 +187,7 @@ static enum imap_error classify_imap_response(const struct imap_response *r)
 
 		if ((row->status == NULL || bytes_equal_nocase_str(r->word, row->status)) &&
 		    (row->code == NULL || bytes_equal_nocase_str(r->code, row->code)) &&
-		    (row->text == NULL || bytes_search(r->text, bytes_of(row->text)) < r->text.n))
+		    released_text_is(r->text, row->text))
 			return row->error;
 	}
 	return IMAP_ERROR_LOST;

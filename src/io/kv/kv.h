@@ -25,6 +25,8 @@ enum kv_result {
 	KV_FAILED, /* an I/O error or damage; the transaction can only be aborted */
 };
 
+#define KV_NO_ADDRESS_SPACE 1 /* fault.code of kv_open(): the map does not fit into the process */
+
 /* Open or create the environment in directory DIR with TABLE_COUNT tables of the given names; a table is then known by
  * its position.
  *

@@ -145,12 +145,15 @@ static bool cannot_be_used(const struct kv *kv, int rc, struct fault *why)
 	/* LMDB's own errors are below 0. */
 	if (rc < 0)
 		return kv_is_damaged(kv, why, "cannot be used: %s", mdb_strerror(rc));
-	if (rc == ENOMEM)
-		return fault_set(
-			why, FAULT_OPERATOR,
-			"%s/data.mdb: too little address space is left; lower index_map_size, or raise the limit of ulimit -v",
-			kv->dir);
-	return fault_errno(why, FAULT_OPERATOR, rc, "%s/data.mdb: cannot be used", kv->dir);
+	if (rc != ENOMEM)
+		return fault_errno(why, FAULT_OPERATOR, rc, "%s/data.mdb: cannot be used", kv->dir);
+	(void)fault_set(
+		why, FAULT_OPERATOR,
+		"%s/data.mdb: too little address space is left; lower index_map_size, or raise the limit of ulimit -v",
+		kv->dir);
+	if (why != NULL)
+		why->code = KV_NO_ADDRESS_SPACE;
+	return false;
 }
 
 /* The map is aligned only to the machine's pages. A larger page, from another machine, is recognized by its header. */

@@ -139,6 +139,14 @@ static void remove_bytes(struct inflight *f, struct inflight_user *user, uint64_
 		(void)atomic_fetch_sub(&user->now, n);
 }
 
+static const char inflight_user_refusal[] =
+	"you have too much data in transit, try later (limit: max_inflight_user_percent)";
+
+enum cause inflight_cause(const char *refusal)
+{
+	return refusal == inflight_user_refusal ? CAUSE_USER_LIMIT : CAUSE_MEMORY_LIMIT;
+}
+
 /* Add MORE bytes. Returns the refusal if they do not fit, else NULL. */
 static const char *add_bytes(struct inflight *f, struct inflight_user *user, uint64_t more)
 {
@@ -151,7 +159,7 @@ static const char *add_bytes(struct inflight *f, struct inflight_user *user, uin
 		(void)atomic_fetch_add(&user->domain->now, more);
 	if (own > message && !is_domain_account(user) && own + atomic_load(&user->buffered) > user_max &&
 	    user_max < atomic_load(&f->max))
-		refusal = "you have too much data in transit, try later (limit: max_inflight_user_percent)";
+		refusal = inflight_user_refusal;
 	else if (all > message && all + atomic_load(&f->buffered) > total_limit(f, user != NULL))
 		refusal = "too many messages at once, try later (limit: max_inflight)";
 	else if (all > message && is_domain_over_share(f, user))

@@ -14,6 +14,7 @@
 
 #include <stdatomic.h>
 
+#include "cause.h"
 #include "config.h"
 #include "map.h"
 
@@ -47,6 +48,9 @@ bool inflight_charge(struct inflight *f, struct inflight_user *user, struct infl
 bool inflight_set(struct inflight *f, struct inflight_share *s, uint64_t n);
 /* Count the bytes of S for the domain of USER, but for no user. False: they do not fit, and S is empty. */
 bool inflight_move_to_domain(struct inflight *f, struct inflight_share *s, const char *user);
+
+/* The cause that belongs to a share's REFUSAL. */
+enum cause inflight_cause(const char *refusal);
 
 /* The rest is for conn_budget.c. */
 

@@ -17,8 +17,6 @@
 #include "net_cure.h"
 #include "words.h"
 
-#define BACKLOG 1024
-
 /* With or without a zone, as in fe80::1%eth0. */
 static bool is_ipv6(struct bytes host)
 {
@@ -221,7 +219,7 @@ static bool bind_or_inherit(int *fd, const struct sockaddr *addr, socklen_t len)
 	int given = inherited_find(*fd, addr, len);
 
 	if (given < 0)
-		return bind(*fd, addr, len) == 0 && listen(*fd, BACKLOG) == 0;
+		return bind(*fd, addr, len) == 0 && listen(*fd, SOMAXCONN) == 0;
 	(void)close(*fd);
 	*fd = given;
 	return true;

@@ -120,7 +120,7 @@ static bool read_resource_range(struct mail_task *t, const struct message *m, st
 	case BODY_DAMAGED:
 		return mail_fail(e, MAIL_DAMAGED, "a resource is damaged, and could not be repaired");
 	case BODY_UNAVAILABLE:
-		return mail_fail(e, MAIL_UNAVAILABLE, "the archive cannot be reached, try again later");
+		return mail_unavailable(e, CAUSE_ARCHIVE, "the archive cannot be reached, try again later");
 	default:
 		return mail_fail_with(e, &why);
 	}

@@ -8,6 +8,7 @@
 
 #include "collection_rights.h"
 #include "imap_flags.h"
+#include "keyword_limits.h"
 #include "ledger_private.h"
 #include "view_others.h"
 
@@ -275,11 +276,10 @@ enum ledger_progress ledger_follow(struct ledger_content *c, const struct mail_u
 		                  .budget = MESSAGES_PER_ROUND,
 		                  .unreadable = unreadable_r,
 		                  .error = e };
-	const bool ok =
-		follow_tree(&r, root) && ledger_is_intact(&c->l, e) &&
-		(c->set_bytes <= MAX_KEYWORD_TEXT ||
-	         mail_fail_limit(e, &(struct limit_hit){ "the account's combinations of keywords have too many bytes",
-	                                                 NULL, MAX_KEYWORD_TEXT }));
+	const bool ok = follow_tree(&r, root) && ledger_is_intact(&c->l, e) &&
+	                (c->set_bytes <= MAX_KEYWORD_TEXT ||
+	                 mail_fail_limit(e, &(struct limit_hit){ keyword_limit_reason(KEYWORD_LIMIT_OF_ACCOUNT), NULL,
+	                                                         MAX_KEYWORD_TEXT }));
 
 	if (ok && r.budget > 0)
 		finish_follow_round(&r);

@@ -73,9 +73,10 @@ static void quota_changed(void *arg, const struct fault *why)
 {
 	struct quota_change *c = arg;
 
-	if (why != NULL)
-		(void)mail_fail(&c->call.result.error, why->kind == FAULT_CLIENT ? MAIL_CANNOT : MAIL_UNAVAILABLE, "%s",
-		                why->what);
+	if (why != NULL && why->kind == FAULT_CLIENT)
+		(void)mail_fail(&c->call.result.error, MAIL_CANNOT, "%s", why->what);
+	else if (why != NULL)
+		(void)mail_unavailable(&c->call.result.error, CAUSE_DIRECTORY, why->what);
 	loop_post(c->loop, end_change, c);
 }
 

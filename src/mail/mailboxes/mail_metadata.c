@@ -61,7 +61,7 @@ bool mail_metadata_is_stored_here(const struct mail_user *u, const struct mail_e
 	const char *home = config_string(u->server->cfg, "metadata_server");
 
 	if (!registry_suits(REGISTRY_TO_READ))
-		return mail_fail(e, MAIL_UNAVAILABLE, "this server has not received the site's entries yet");
+		return mail_unavailable(e, CAUSE_DIRECTORY, "this server has not received the site's entries yet");
 	return home == NULL || site_metadata_is_migrated() || bytes_equal_nocase_str(bytes_of(home), u->server->name) ||
 	       (count == 1 && bytes_equal_str(entries[0].name, METADATA_EVENT_SCRIPT)) ||
 	       mail_fail(e, MAIL_CANNOT, "the entries of the server are kept by another one: ask a frontend");

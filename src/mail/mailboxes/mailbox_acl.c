@@ -16,6 +16,7 @@ struct acl_call {
 	acl_rights_t rights;
 	uint64_t started_ms;
 	struct timer *timer; /* while it waits for LDAP */
+	bool has_reported_wait;
 };
 
 bool mail_acl_is_identifier(struct bytes identifier)
@@ -147,18 +148,22 @@ static bool change_acl(struct mailbox_call *c)
 	if (grants && acl_is_unknown_group(server->names.groups, identifier))
 		return registry_suits(REGISTRY_TO_REFUSE)
 		               ? mail_fail(c->error, MAIL_CANNOT, ACL_NO_SUCH_GROUP)
-		               : mail_fail(c->error, MAIL_UNAVAILABLE, "the groups are not known yet: try again later");
+		               : mail_unavailable(c->error, CAUSE_DIRECTORY,
+		                                  "the groups are not known yet: try again later");
 	/* An entry can always be removed by the name that it has. */
 	if (!grants && acl_get_for(acl, server->cfg, identifier) != 0)
 		return commit_acl(x, acl, identifier);
 	switch (make_canonical(x, &identifier)) {
 	case NAME_LOOKUP_WAITS:
+		if (!x->has_reported_wait)
+			client_report_wait(c->user->client, CAUSE_LOOKUP);
+		x->has_reported_wait = true;
 		x->timer = timer_new(c->user->client->shard->loop, retry_acl_change, x);
 		timer_start(x->timer, NAME_POLL_MS, 0);
 		return true;
 	case NAME_LOOKUP_UNAVAILABLE:
-		return mail_fail(c->error, MAIL_UNAVAILABLE,
-		                 "the user's name cannot be looked up in LDAP: try again later");
+		return mail_unavailable(c->error, CAUSE_LOOKUP,
+		                        "the user's name cannot be looked up in LDAP: try again later");
 	case NAME_LOOKUP_REFUSED:
 		return mail_fail(c->error, MAIL_CANNOT, "LDAP has no single usable name for this user");
 	case NAME_LOOKUP_DONE:

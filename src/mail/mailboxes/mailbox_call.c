@@ -34,7 +34,7 @@ static bool use_answer(struct mailbox_call *c)
 	if (c->question.is_not_master)
 		return mail_store_succeeded(STORE_NOT_MASTER, c->error);
 	if (c->question.outcome != MUPDATE_OUTCOME_OK)
-		return mail_fail(c->error, MAIL_UNAVAILABLE, MAILBOX_OP_UNREACHABLE);
+		return mail_unavailable(c->error, CAUSE_DIRECTORY, MAILBOX_OP_UNREACHABLE);
 	return c->answered(c);
 }
 
@@ -50,7 +50,7 @@ static void question_is_late(void *arg)
 {
 	struct mailbox_call *c = arg;
 
-	(void)mail_fail(c->error, MAIL_UNAVAILABLE, MAILBOX_OP_UNREACHABLE);
+	(void)mail_unavailable(c->error, CAUSE_DIRECTORY, MAILBOX_OP_UNREACHABLE);
 	mail_call_abandon(&c->call);
 }
 

@@ -11,6 +11,7 @@
 #include "location.h"
 #include "log.h"
 #include "placement.h"
+#include "released_texts.h"
 
 /* What the directory says of a name whose user is being renamed or deleted begins so. */
 #define IN_USE "[INUSE] "
@@ -287,7 +288,8 @@ static void note_directory_failure(struct mailbox_op *op)
 
 static bool is_answer_uncertain(const struct mailbox_op *op)
 {
-	return op->directory.outcome == MUPDATE_OUTCOME_LOST || strcmp(op->directory.text, MUPDATE_CANNOT_WRITE) == 0;
+	return op->directory.outcome == MUPDATE_OUTCOME_LOST ||
+	       released_text_is(bytes_of(op->directory.text), RELEASED_DIRECTORY_CANNOT_WRITE);
 }
 
 static void note_untold_change(struct mailbox_op *op)
@@ -540,11 +542,12 @@ bool mailbox_op_succeeded(const struct mailbox_op *op, struct mail_error *e)
 	if (op->is_refused)
 		return mail_fail(e, MAIL_EXISTS, "the directory has a mailbox of that name");
 	if (op->is_late)
-		return mail_fail(e, MAIL_UNAVAILABLE, DIRECTORY_LATE_TEXT);
+		return mail_unavailable(e, CAUSE_DIRECTORY, DIRECTORY_LATE_TEXT);
 	if (op->is_unreachable && op->is_unstored)
-		return mail_fail(e, MAIL_UNAVAILABLE, "the directory cannot store the change now, try again later");
+		return mail_unavailable(e, CAUSE_DIRECTORY,
+		                        "the directory cannot store the change now, try again later");
 	if (op->is_unreachable)
-		return mail_fail(e, MAIL_UNAVAILABLE, MAILBOX_OP_UNREACHABLE);
+		return mail_unavailable(e, CAUSE_DIRECTORY, MAILBOX_OP_UNREACHABLE);
 	if (op->result == STORE_CONFLICT && op->must_activate && !is_repetition(op))
 		return mail_fail(e, MAIL_BAD_SPECIAL_USE, "another mailbox has that special use");
 	return mail_request_succeeded(&(struct member_request){ .answer = { .result = op->result,

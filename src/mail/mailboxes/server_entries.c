@@ -222,7 +222,7 @@ static bool change_private(struct entries_change *x, struct registry_txn *t)
 	if (name.n == 0)
 		return mail_fail(&x->site.error, MAIL_CANNOT, "%s", why.what);
 	if ((uint64_t)clock_wall_us() - registry_version(t, PRIVATE_RECORDS, name) < PRIVATE_CHANGE_INTERVAL_US)
-		return mail_fail(&x->site.error, MAIL_UNAVAILABLE, "too many changes: try again later");
+		return mail_unavailable(&x->site.error, CAUSE_USER_LIMIT, "too many changes: try again later");
 	entries = private_entries_edit(t, name);
 	count = private_count(t, name);
 	total = private_bytes(t, name);
@@ -251,8 +251,8 @@ static bool decide_entries(struct site_call *c, struct registry_txn *t)
 	struct entries_change *x = (struct entries_change *)c;
 
 	if (!json_get_flag(site_table_head(t, &site_metadata), "migrated"))
-		return mail_fail(&c->error, MAIL_UNAVAILABLE,
-		                 "the server's entries are being migrated: try again later");
+		return mail_unavailable(&c->error, CAUSE_NOT_READY,
+		                        "the server's entries are being migrated: try again later");
 	return change_shared(x, t) && (!x->has_private || change_private(x, t));
 }
 

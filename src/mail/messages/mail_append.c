@@ -230,6 +230,7 @@ static void prepare_when_due(void *arg)
 {
 	struct slow_append *x = arg;
 	struct client *c = x->call.user.client;
+	const bool has_waited = x->timer != NULL;
 	uint64_t now;
 
 	timer_free(&x->timer);
@@ -239,9 +240,12 @@ static void prepare_when_due(void *arg)
 	}
 	now = loop_now_ms(c->shard->loop);
 	if (now >= x->due_ms || c->is_leaving) {
+		if (has_waited)
+			client_report_wait(c, CAUSE_UNNAMED);
 		client_work(c, prepare_some, prepared_some, x);
 		return;
 	}
+	client_report_wait(c, CAUSE_USER_LIMIT);
 	x->timer = timer_new(c->shard->loop, prepare_when_due, x);
 	timer_start(x->timer, x->due_ms - now < PACE_CHECK_MS ? x->due_ms - now : PACE_CHECK_MS, 0);
 }

@@ -30,6 +30,7 @@ static enum store_result check_rights(const struct mail_user *u, const struct qu
 	if (e.code != MAIL_GROUPS_UNKNOWN)
 		return STORE_NO_MAILBOX;
 	(void)fault_set(why, FAULT_TRANSIENT, "%s", e.why.what);
+	(void)fault_set_cause(why, mail_error_cause(&e));
 	return STORE_FAILED;
 }
 

@@ -2,6 +2,7 @@
 #include "imap_refusal.h"
 
 #include "imap_writer.h"
+#include "released_texts.h"
 
 #define MISSING "Mailbox does not exist"
 #define EXISTING "Mailbox already exists"
@@ -11,23 +12,23 @@
  * that say no more than Cyrus's words are replaced. */
 static const struct refusal_row {
 	const char *code;
-	const char *text;  /* NULL: any */
+	enum released_text text;
 	const char *words; /* empty: Cyrus has none */
 	bool replaces_text;
 } refusal_rows[] = {
-	{ "NONEXISTENT", "no such mailbox", MISSING, true },
-	{ "NONEXISTENT", "no such quota root", "Quota root does not exist", true },
-	{ "NONEXISTENT", "no such domain", "Quota root does not exist", false },
-	{ "NONEXISTENT", NULL, MISSING, false },
-	{ "TRYCREATE", "no such mailbox", MISSING, true },
-	{ "ALREADYEXISTS", "there is a mailbox of that name", EXISTING, true },
-	{ "ALREADYEXISTS", "there is a script of that name", "", false },
-	{ "ALREADYEXISTS", NULL, EXISTING, false },
-	{ "NOPERM", NULL, DENIED, false },
-	{ "READ-ONLY", NULL, DENIED, false },
-	{ "CANNOT", "the entry is read-only", DENIED, false },
-	{ "CANNOT", "an INBOX is not deleted", IMAP_UNSUPPORTED, false },
-	{ "OVERQUOTA", "over quota", "Over quota", true },
+	{ "NONEXISTENT", RELEASED_NO_MAILBOX, MISSING, true },
+	{ "NONEXISTENT", RELEASED_NO_QUOTA_ROOT, "Quota root does not exist", true },
+	{ "NONEXISTENT", RELEASED_NO_DOMAIN, "Quota root does not exist", false },
+	{ "NONEXISTENT", RELEASED_ANY, MISSING, false },
+	{ "TRYCREATE", RELEASED_NO_MAILBOX, MISSING, true },
+	{ "ALREADYEXISTS", RELEASED_MAILBOX_EXISTS, EXISTING, true },
+	{ "ALREADYEXISTS", RELEASED_SCRIPT_EXISTS, "", false },
+	{ "ALREADYEXISTS", RELEASED_ANY, EXISTING, false },
+	{ "NOPERM", RELEASED_ANY, DENIED, false },
+	{ "READ-ONLY", RELEASED_ANY, DENIED, false },
+	{ "CANNOT", RELEASED_ENTRY_READ_ONLY, DENIED, false },
+	{ "CANNOT", RELEASED_INBOX_STAYS, IMAP_UNSUPPORTED, false },
+	{ "OVERQUOTA", RELEASED_OVER_QUOTA, "Over quota", true },
 };
 
 void imap_write_refusal(struct buffer *to, struct bytes code, struct bytes text)
@@ -35,11 +36,11 @@ void imap_write_refusal(struct buffer *to, struct bytes code, struct bytes text)
 	for (size_t i = 0; i < sizeof(refusal_rows) / sizeof(refusal_rows[0]); i++) {
 		const struct refusal_row *row = &refusal_rows[i];
 
-		if (!bytes_equal_str(code, row->code) || (row->text != NULL && !bytes_equal_str(text, row->text)))
+		if (!bytes_equal_str(code, row->code) || !released_text_is(text, row->text))
 			continue;
 		if (row->replaces_text)
 			text = bytes_of(row->words);
-		else if (!bytes_starts(text, bytes_of(row->words)) && !bytes_ends(text, BYTES_LIT("does not exist")))
+		else if (!bytes_starts(text, bytes_of(row->words)) && !released_text_is(text, RELEASED_DOES_NOT_EXIST))
 			buffer_addf(to, "%s: ", row->words);
 		break;
 	}

@@ -1,6 +1,8 @@
 /* location.c - a cut at the first '!', and what counts as equal. */
 #include "location.h"
 
+#include "released_texts.h"
+
 struct location location_of(struct bytes text)
 {
 	size_t n = bytes_find(text, '!');
@@ -37,6 +39,6 @@ void mupdate_read_slot(struct bytes text, uint32_t *index_r, uint32_t *count_r)
 
 bool mupdate_refuses_name(struct bytes text)
 {
-	return bytes_starts(text, BYTES_LIT("[INUSE] ")) || bytes_equal_str(text, MUPDATE_NAME_EXISTS) ||
-	       bytes_equal_str(text, MUPDATE_ELSEWHERE);
+	return bytes_starts(text, BYTES_LIT("[INUSE] ")) || released_text_is(text, RELEASED_NAME_EXISTS) ||
+	       released_text_is(text, RELEASED_NAME_ELSEWHERE);
 }

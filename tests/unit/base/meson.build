@@ -8,6 +8,7 @@ unit_tests = {
   'mailbox_type': ['imap'],
   'metric': ['base'],
   'outcome_row': ['base'],
+  'outcome_trend': ['base'],
   'plain_text': ['base'],
   'process': ['base'],
   'resources': ['base'],

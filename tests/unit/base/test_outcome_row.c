@@ -8,7 +8,7 @@
 
 #include "outcome_row.h"
 
-enum { SELECT, FETCH };
+enum { SELECT, FETCH, APPEND };
 
 static struct outcome_row row;
 static uint64_t now_ms;
@@ -24,7 +24,8 @@ static void add(uint64_t user, uint16_t kind, enum outcome outcome, uint32_t wai
 {
 	const struct outcome_event e = { .user = (user + 1) * 0x9e3779b97f4a7c15u >> 20,
 		                         .kind = kind,
-		                         .wait_ms = wait_ms };
+		                         .wait_ms = wait_ms,
+		                         .is_write = kind == APPEND };
 
 	outcome_row_add(&row, &e, outcome, now_ms);
 }
@@ -51,6 +52,33 @@ static void most_users_decide_on_sites_of_any_size(void **state)
 		assert_false(run(1, users, 10, OUTCOME_FAILED).blames_server);
 		assert_true(run(3, users, 10, OUTCOME_FAILED).blames_server);
 	}
+}
+
+static struct outcome_verdict run_with_writers(unsigned writers, unsigned failing)
+{
+	for (int second = 0; second < 8; second++) {
+		(void)run(1, 50, 0, OUTCOME_FAILED);
+		for (uint64_t user = 0; user < writers; user++)
+			add(user, APPEND, user < failing ? OUTCOME_FAILED : OUTCOME_SERVED, 1);
+	}
+	return outcome_row_judge(&row, now_ms);
+}
+
+static void readers_do_not_outweigh_those_who_store_mail(void **state)
+{
+	const uint64_t began_ms = now_ms;
+	struct outcome_verdict v;
+
+	assert_false(run_with_writers(1, 1).blames_server);
+	assert_false(run_with_writers(4, 2).blames_server);
+	assert_true(outcome_row_has_served(&row, OUTCOME_GROUP_WRITES, began_ms, now_ms));
+	assert_false(outcome_row_has_served(&row, OUTCOME_GROUP_WRITES, now_ms + 1, now_ms + 1));
+	v = run_with_writers(4, 3);
+	assert_true(v.blames_server);
+	assert_int_equal(v.group, OUTCOME_GROUP_WRITES);
+	assert_int_equal(v.state, OUTCOMES_PARTIAL);
+	assert_false(outcome_row_has_served(&row, OUTCOME_GROUP_WRITES, began_ms, now_ms));
+	assert_true(outcome_row_has_served(&row, OUTCOME_GROUP_ALL, began_ms, now_ms));
 }
 
 static void one_user_is_reported_only_alone_and_never_blames_the_server(void **state)
@@ -120,6 +148,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(most_users_decide_on_sites_of_any_size, start_row),
+		cmocka_unit_test_setup(readers_do_not_outweigh_those_who_store_mail, start_row),
 		cmocka_unit_test_setup(one_user_is_reported_only_alone_and_never_blames_the_server, start_row),
 		cmocka_unit_test_setup(a_quiet_site_is_judged_by_its_last_users, start_row),
 		cmocka_unit_test_setup(limits_and_mistakes_do_not_blame_the_server, start_row),

@@ -1,4 +1,5 @@
 unit_tests = {
   'imap_again': ['frontend/imap'],
+  'lmtp_pool': ['frontend/lmtp'],
   'reply_outcome': ['frontend/outcomes'],
 }

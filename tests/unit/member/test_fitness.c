@@ -13,6 +13,7 @@ enum { A = 1, B = 2, C = 4, HOUR = 3600 };
 struct condition {
 	unsigned sync_ms, loop_ms, answer_ms;
 	bool is_busy, is_old;
+	uint64_t room;
 };
 
 static struct host {
@@ -49,8 +50,12 @@ static struct fitness_advice end_round(size_t i)
 	timing_add(&h->loop, h->is.loop_ms);
 	timing_end_round(&h->syncs);
 	timing_end_round(&h->loop);
-	report = (struct fitness_report){ h->process, timing_summarize(&h->syncs), timing_summarize(&h->loop),
-		                          h->is.is_busy };
+	report = (struct fitness_report){ .process = h->process,
+		                          .sync = timing_summarize(&h->syncs),
+		                          .loop = timing_summarize(&h->loop),
+		                          .is_busy = h->is.is_busy,
+		                          .knows_room = !h->is.is_old,
+		                          .room = h->is.room };
 	fitness_note_report(&h->fitness, i, &report, facts.now_ms);
 	fitness_end_round(&h->fitness);
 	facts.is_master = i == master;
@@ -258,7 +263,7 @@ static void an_operator_overrides_a_verdict(void **state)
 	start(3, 2);
 	hosts[2].is.sync_ms = 500;
 	run(20);
-	fitness_pardon(&hosts[0].fitness, 2);
+	fitness_pardon(&hosts[0].fitness, 2, 0);
 	run(1);
 	assert_int_equal(facts.in_sync, A | B | C);
 	master = 2;
@@ -271,11 +276,66 @@ static void an_operator_overrides_a_verdict(void **state)
 	assert_int_equal(facts.in_sync, A | B | C);
 }
 
+static void start_with_room(uint64_t a, uint64_t b, uint64_t c)
+{
+	start(3, 2);
+	facts.margin = 100;
+	hosts[0].is.room = a;
+	hosts[1].is.room = b;
+	hosts[2].is.room = c;
+}
+
+static void a_master_that_lacks_room_yields_to_a_member_with_clearly_more(void **state)
+{
+	static const struct {
+		uint64_t room[3];
+		size_t master;
+	} cases[] = { { { 100, 900, 900 }, 0 }, { { 99, 500, 900 }, 2 }, { { 99, 900, 500 }, 1 },
+		      { { 99, 198, 0 }, 0 },    { { 0, 99, 100 }, 2 },   { { 0, 99, 0 }, 0 } };
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		start_with_room(cases[i].room[0], cases[i].room[1], cases[i].room[2]);
+		run(3);
+		assert_int_equal(master, cases[i].master);
+		run(HOUR);
+		assert_int_equal(hand_overs, cases[i].master != 0);
+	}
+}
+
+static void lack_of_room_counts_before_slowness(void **state)
+{
+	start_with_room(900, 50, 50);
+	hosts[0].is.sync_ms = 900;
+	run(HOUR);
+	assert_int_equal(hand_overs, 0);
+
+	start_with_room(900, 900, 300);
+	facts.copies = 3;
+	hosts[1].is.sync_ms = 900;
+	run(30);
+	hosts[0].is.room = 0;
+	run(3);
+	assert_int_equal(master, 2);
+	hosts[2].is.room = 0;
+	run(HOUR);
+	assert_int_equal(master, 1);
+	assert_int_equal(hand_overs, 2);
+}
+
+static void a_slow_master_yields_if_all_disks_are_equally_full(void **state)
+{
+	start_with_room(50, 50, 50);
+	hosts[0].is.sync_ms = 900;
+	run(HOUR);
+	assert_int_equal(hand_overs, 1);
+}
+
 static void a_truncated_message_changes_nothing(void **state)
 {
 	struct buffer body = { 0 };
 
 	start(3, 2);
+	hosts[0].is.is_old = true; /* the room is optional */
 	run(1);
 	start_host(1);
 	fitness_write(&hosts[0].fitness, &body);
@@ -296,6 +356,9 @@ int main(void)
 		cmocka_unit_test(a_flapping_member_waits_longer_each_time_until_it_is_forgiven),
 		cmocka_unit_test(restarts_are_not_flapping),
 		cmocka_unit_test(an_operator_overrides_a_verdict),
+		cmocka_unit_test(a_master_that_lacks_room_yields_to_a_member_with_clearly_more),
+		cmocka_unit_test(lack_of_room_counts_before_slowness),
+		cmocka_unit_test(a_slow_master_yields_if_all_disks_are_equally_full),
 		cmocka_unit_test(a_truncated_message_changes_nothing),
 	};
 

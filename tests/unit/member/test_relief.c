@@ -61,6 +61,56 @@ static void more_than_half_of_the_frontends_must_agree(void **state)
 	}
 }
 
+static void abstain(uint64_t frontend, uint64_t kinds, size_t partner)
+{
+	const struct relief_complaint c = { .frontend = frontend,
+		                            .frontends = complaint.frontends,
+		                            .partner = partner,
+		                            .stance = RELIEF_ABSTAINS,
+		                            .kinds = kinds };
+
+	for (facts.self = 0; facts.self < 2; facts.self++)
+		assert_int_equal(relief_note_complaint(&members[facts.self], &c, &facts), RELIEF_WAIT);
+}
+
+static void only_fresh_and_fitting_abstentions_count(void **state)
+{
+	complaint.frontends = 3;
+	complaint.kinds = 6;
+	abstain(1, 7, complaint.partner);
+	assert_int_equal(await_step(RELIEF_ASK, 1, 1), 0);
+	abstain(2, 3, complaint.partner);
+	assert_int_equal(await_step(RELIEF_ASK, 1, 1), 0);
+	abstain(2, 7, 2);
+	assert_int_equal(await_step(RELIEF_ASK, 1, 8), 0);
+	abstain(2, 7, complaint.partner);
+	assert_int_equal(await_step(RELIEF_ASK, 1, 1), 0);
+	abstain(1, 7, complaint.partner);
+	complaint.kinds = 0;
+	assert_int_equal(await_step(RELIEF_ASK, 1, 1), 0);
+	complaint.kinds = 6;
+	assert_int_equal(await_step(RELIEF_ASK, 1, 1), 1);
+}
+
+static void probes_alone_do_not_outvote_a_frontend_with_users(void **state)
+{
+	const struct relief_complaint objection = { .frontend = 2, .frontends = 3, .stance = RELIEF_OBJECTS };
+
+	complaint.frontends = 3;
+	complaint.is_only_of_probes = true;
+	assert_int_equal(await_step(RELIEF_ASK, 2, 1), 0);
+	for (int i = 0; i < 10; i++) {
+		(void)relief_note_complaint(&members[complaint.partner], &objection, &facts);
+		assert_int_equal(await_step(RELIEF_ASK, 2, 4), 0);
+	}
+	complaint.is_only_of_probes = false;
+	assert_int_equal(await_step(RELIEF_ASK, 1, 1), 1);
+	move_role();
+	facts.now_ms += 3600000;
+	complaint.is_only_of_probes = true;
+	assert_int_equal(await_step(RELIEF_ASK, 2, 9), 2);
+}
+
 static void futile_moves_become_rare_and_are_forgiven(void **state)
 {
 	assert_int_equal(await_step(RELIEF_ASK, 1, 1), 1);
@@ -83,6 +133,9 @@ static void other_failovers_do_not_count(void **state)
 
 static void a_partner_that_may_be_the_cause_holds_back(void **state)
 {
+	facts.shares_cause = true;
+	assert_int_equal(await_step(RELIEF_ASK, 1, 60), 0);
+	facts.shares_cause = false;
 	facts.sync_ms = 3000;
 	complaint.is_silent = true;
 	assert_int_equal(await_step(RELIEF_ASK, 1, 60), 0);
@@ -102,6 +155,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(more_than_half_of_the_frontends_must_agree, start_pair),
+		cmocka_unit_test_setup(only_fresh_and_fitting_abstentions_count, start_pair),
+		cmocka_unit_test_setup(probes_alone_do_not_outvote_a_frontend_with_users, start_pair),
 		cmocka_unit_test_setup(futile_moves_become_rare_and_are_forgiven, start_pair),
 		cmocka_unit_test_setup(other_failovers_do_not_count, start_pair),
 		cmocka_unit_test_setup(a_partner_that_may_be_the_cause_holds_back, start_pair),

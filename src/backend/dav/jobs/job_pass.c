@@ -197,7 +197,7 @@ static bool record_new_outcomes(struct job_run *r)
 	/* After a rename the event would only seem to be gone. */
 	ok = schedule_record(p->backend, &t, p->root, &r->job, outcomes, count, &e) &&
 	     (job_serves_recipient(p->backend, p->root, t.user.names.user) ||
-	      mail_fail(&e, MAIL_UNAVAILABLE, "the user is being renamed or moved"));
+	      mail_unavailable(&e, CAUSE_MOVING, "the user is being renamed or moved"));
 	if (!ok) {
 		r->why = e.why;
 		log_event(LOG_WARNING, "dav.schedule.unrecorded", LOG_BYTES("job", r->job.id),

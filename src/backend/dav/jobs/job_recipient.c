@@ -105,7 +105,7 @@ bool job_take_offer(struct backend *b, struct mail_task *t, struct bytes root, c
 		return schedule_receive(b, t, root, &offer->delivery, status_r, e);
 	/* The calendars of a user who is just leaving may be gone already. */
 	return job_serves_recipient(b, root, t->user.names.user) ||
-	       mail_fail(e, MAIL_UNAVAILABLE, "the recipient has left this server");
+	       mail_unavailable(e, CAUSE_MOVING, "the recipient has left this server");
 }
 
 bool calendar_jobs_receive_call(struct call *c)
@@ -126,7 +126,7 @@ bool calendar_jobs_receive_call(struct call *c)
 	    (offer.delivery.sender_id.n > 0 && !jmap_is_id(offer.delivery.sender_id)))
 		return call_fail(c, "invalidArguments", "A scheduling message needs an id and a sender.");
 	if (!job_serves_recipient(c->backend, c->root, c->task.user.names.user))
-		return call_fail(c, "serverUnavailable", "The recipient is not on this server.");
+		return call_unavailable(c, CAUSE_MOVING, "The recipient is not on this server.");
 	if (!job_take_offer(c->backend, &c->task, c->root, &offer, &status, &e))
 		return call_fail_with(c, &e);
 	return call_respond(c, NULL, json_pack("{ss}", "status", status));

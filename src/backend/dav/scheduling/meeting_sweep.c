@@ -172,7 +172,7 @@ static bool drop_leavers_from_meeting(const struct meeting_visit *v, struct mail
 
 	h->has_meetings = true;
 	if (!h->leavers->is_listed && !list_leavers(h->backend, h->leavers))
-		return mail_fail(e, MAIL_UNAVAILABLE, "this server's copy of the accounts may be out of date");
+		return mail_unavailable(e, CAUSE_DIRECTORY, "this server's copy of the accounts may be out of date");
 	return schedule_drop_leavers(v, &h->leavers->list, e);
 }
 

@@ -141,7 +141,7 @@ static bool receive_farewell(const struct meeting_visit *v, const struct vcompon
 	const enum certainty is_deleted = is_still_deleted(f->leaver);
 
 	if (is_deleted == NOT_KNOWN_YET)
-		return mail_fail(e, MAIL_UNAVAILABLE, "this server's copy of the accounts may be out of date");
+		return mail_unavailable(e, CAUSE_DIRECTORY, "this server's copy of the accounts may be out of date");
 	return is_deleted == CERTAIN_NO || schedule_receive(s->backend, s->task, s->root, &d, &f->status, e);
 }
 

@@ -111,7 +111,7 @@ static bool bind_to_organizer(struct receipt *r)
 	struct scheduler *s = &r->s;
 
 	if (s->organizer_id.n > 0 && d->sender_id.n == 0)
-		return mail_fail(r->error, MAIL_UNAVAILABLE, "the sender's account cannot be found");
+		return mail_unavailable(r->error, CAUSE_DIRECTORY, "the sender's account cannot be found");
 	if (s->organizer_id.n > 0 && !bytes_equal(s->organizer_id, d->sender_id) &&
 	    own_address_alias(s->backend->cfg, d->sender_name, d->sender, s->arena) != ALIAS_OF_USER)
 		return mail_fail(r->error, MAIL_DENIED, "the meeting belongs to an earlier user of this address");

@@ -31,7 +31,7 @@ static bool make_feed_path(struct mail_task *t, const struct collection *c, stru
 	if (is_found)
 		*path_r = bytes_of(arena_printf(&t->arena, DAV_FEEDS "%s/%.*s.ics", account.id, BYTES_FMT(secret)));
 	registry_end(&txn);
-	return is_found || mail_fail(e, MAIL_UNAVAILABLE, "this server has not received the owner's account yet");
+	return is_found || mail_unavailable(e, CAUSE_DIRECTORY, "this server has not received the owner's account yet");
 }
 
 bool collection_feed_path(struct mail_task *t, const struct collection *c, struct bytes *path_r, struct mail_error *e)

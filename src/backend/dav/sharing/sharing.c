@@ -71,7 +71,7 @@ bool collection_find_sharee(struct mail_task *t, struct bytes name, struct bytes
 	*identifier_r = is_found ? arena_copy(&t->arena, p.identifier) : BYTES_NONE;
 	registry_end(&txn);
 	if (!is_certain)
-		return mail_fail(e, MAIL_UNAVAILABLE, "this server has not received the list of users yet");
+		return mail_unavailable(e, CAUSE_DIRECTORY, "this server has not received the list of users yet");
 	return is_found ||
 	       mail_fail(e, MAIL_CANNOT, "there is no user or group \"%.*s\"", BYTES_FMT(bytes_sub(name, 0, 100)));
 }

@@ -84,9 +84,10 @@ static enum cmd_step took(struct session *s, struct command *cmd, enum login_res
 		return answer_no(cmd, "AUTHENTICATIONFAILED",
 		                 login_door_is_closed(&s->login) ? LOGIN_CLOSED_TEXT : "wrong name or password");
 	case LOGIN_UNAVAILABLE:
-		return answer_no(cmd, "UNAVAILABLE", "logins cannot be checked now, try again later");
+		return answer_later(cmd, s->login.cause, "UNAVAILABLE",
+		                    "logins cannot be checked now, try again later");
 	case LOGIN_TOO_MANY:
-		return answer_no(cmd, "UNAVAILABLE", LOGIN_TOO_MANY_TEXT);
+		return answer_later(cmd, s->login.cause, "UNAVAILABLE", LOGIN_TOO_MANY_TEXT);
 	case LOGIN_MALFORMED:
 		return answer_bad(cmd, "not base64");
 	case LOGIN_ABORTED:

@@ -430,7 +430,7 @@ static enum cmd_step fetch_some(struct session *s, struct command *cmd)
 	if (f->at < cmd->c.word_count)
 		return session_is_full(s) ? CMD_WANT_OUTPUT : CMD_WANT_TURN;
 	if (f->is_unavailable)
-		return answer_no(cmd, "UNAVAILABLE", "try again later");
+		return answer_later(cmd, CAUSE_ARCHIVE, "UNAVAILABLE", "try again later");
 	return answer_ok(cmd, "done");
 }
 

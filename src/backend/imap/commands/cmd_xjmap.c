@@ -4,6 +4,7 @@
 
 #include "alloc.h"
 #include "answer.h"
+#include "body_wait.h"
 #include "call.h"
 #include "crash.h"
 #include "dispatch.h"
@@ -24,6 +25,8 @@ struct xjmap {
 	uint64_t client;
 	struct xjmap **in_command; /* NULL once the command has ended */
 	struct timer *watch;
+	atomic_bool waits_for_archive;
+	bool has_reported_wait;
 	struct buffer head_text, data;
 	json_t *head;
 	struct inflight_share share;
@@ -55,11 +58,17 @@ static void abandon_xjmap(void *arg)
 /* A session reads nothing during a command, so it does not notice that the frontend has dropped the link. */
 static void watch_xjmap_link(void *arg)
 {
-	const struct xjmap *x = arg;
-	const struct session *s = map_get_u64(&x->shard->clients, x->client);
+	struct xjmap *x = arg;
+	struct session *s = map_get_u64(&x->shard->clients, x->client);
 
-	if (s != NULL && conn_is_hung_up(s->client.conn, true))
+	if (s == NULL)
+		return;
+	if (conn_is_hung_up(s->client.conn, true)) {
 		conn_abort(s->client.conn);
+	} else if (atomic_load(&x->waits_for_archive) && !x->has_reported_wait) {
+		x->has_reported_wait = true;
+		client_report_wait(&s->client, CAUSE_ARCHIVE);
+	}
 }
 
 static bool serves_account(const struct call *c)
@@ -70,13 +79,22 @@ static bool serves_account(const struct call *c)
 	       !move_gate_has_moved(b, bytes_of(c->head.root));
 }
 
+static enum cmd_step answer_unserved_account(struct session *s)
+{
+	(void)answer_store_result(s, s->cmd, STORE_NOT_MASTER);
+	return backend_may_serve(s->backend) ? answer_cause(s->cmd, CAUSE_MOVING) : CMD_DONE;
+}
+
 static enum cmd_step answer_xjmap(struct session *s, struct call *c)
 {
 	/* What was read while the account left this server may be incomplete. */
-	if (c->interruption == MAIL_NOT_MASTER || c->interruption == MAIL_OUTCOME_UNKNOWN || !serves_account(c))
+	if (!serves_account(c))
+		return answer_unserved_account(s);
+	if (c->interruption == MAIL_NOT_MASTER || c->interruption == MAIL_OUTCOME_UNKNOWN)
 		return answer_store_result(s, s->cmd, STORE_NOT_MASTER);
 	if (c->interruption != MAIL_OK)
-		return answer_no(s->cmd, "XINDEXING", json_string_value(json_object_get(c->error, "description")));
+		return answer_later(s->cmd, c->cause, "XINDEXING",
+		                    json_string_value(json_object_get(c->error, "description")));
 	session_write_piece(s, &c->responses, false);
 	if (c->data_out.n > 0) {
 		call_write_data_head(&c->responses, c->data_out.n);
@@ -84,7 +102,8 @@ static enum cmd_step answer_xjmap(struct session *s, struct call *c)
 		session_write_piece(s, &c->data_out, false);
 		session_write_str(s, "\r\n");
 	}
-	return answer_ok(s->cmd, "done");
+	(void)answer_ok(s->cmd, "done");
+	return c->has_cause ? answer_cause(s->cmd, c->cause) : CMD_DONE;
 }
 
 static void end_xjmap(void *arg)
@@ -106,8 +125,10 @@ static void run_xjmap(void *arg)
 	struct crash_scope scope;
 
 	crash_enter(&scope, x->shard, x->client, NULL);
+	body_show_archive_waits(&x->waits_for_archive);
 	if (!atomic_load(&x->call.task.is_abandoned))
 		call_run(&x->call);
+	body_show_archive_waits(NULL);
 	crash_leave(&scope);
 }
 
@@ -157,11 +178,11 @@ static enum cmd_step start_xjmap(struct session *s, struct xjmap *x)
 
 		free_xjmap(x);
 		return is_malformed ? answer_no(s->cmd, "CANNOT", "the head of the call is malformed")
-		                    : answer_store_result(s, s->cmd, STORE_NOT_MASTER);
+		                    : answer_unserved_account(s);
 	}
 	if (x->share.bytes > CONN_SMALL_INPUT &&
 	    !inflight_move_to_domain(&x->shard->server->inflight, &x->share, c->head.user)) {
-		(void)mail_fail(&e, MAIL_UNAVAILABLE, "%s", x->share.refusal);
+		(void)mail_unavailable(&e, inflight_cause(x->share.refusal), x->share.refusal);
 		free_xjmap(x);
 		return answer_error(s, s->cmd, &e);
 	}

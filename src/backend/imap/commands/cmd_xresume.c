@@ -237,7 +237,7 @@ static struct selected *restore(struct session *s, struct command *cmd, struct s
 	}
 	/* The master that was lost may have told of what is not so. */
 	if (m.resync_modseq > 0 && t->modseq <= m.resync_modseq) {
-		(void)answer_no(cmd, "UNAVAILABLE", "the newest changes of the mailbox were lost");
+		(void)answer_later(cmd, CAUSE_CONFLICT, "UNAVAILABLE", "the newest changes of the mailbox were lost");
 		return NULL;
 	}
 	/* Read-only at first: messages that the client has not seen yet must not be claimed as recent here. */
@@ -247,7 +247,8 @@ static struct selected *restore(struct session *s, struct command *cmd, struct s
 	}
 	if (!restore_uids(selected, v, t)) {
 		selected_free(&selected);
-		(void)answer_no(cmd, "UNAVAILABLE", "which messages the client knows cannot be found any more");
+		(void)answer_later(cmd, CAUSE_CONFLICT, "UNAVAILABLE",
+		                   "which messages the client knows cannot be found any more");
 		return NULL;
 	}
 	restore_rest(selected, t, saved);

@@ -355,6 +355,11 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	free(s);
 }
 
+static bool imap_is_in_reply(const struct client *c)
+{
+	return ((const struct session *)c)->is_in_response;
+}
+
 static bool imap_is_busy(const struct client *c)
 {
 	const struct session *s = (const struct session *)c;
@@ -431,6 +436,7 @@ void imap_session_accept(struct conn *conn, void *arg)
 	static const struct client_class class = {
 		.notice = notice,
 		.is_busy = imap_is_busy,
+		.is_in_reply = imap_is_in_reply,
 		.changed = changed,
 		.committed = committed,
 		.user = user,

@@ -72,6 +72,8 @@ struct command {
 	bool has_answer;
 	bool was_sent; /* the handler has sent it itself */
 	enum answer_status status;
+	bool has_cause; /* the answer is a temporary error, or a call has had one */
+	enum cause cause;
 	struct buffer code, text;
 };
 

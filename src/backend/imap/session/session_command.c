@@ -429,8 +429,9 @@ static enum cmd_step refuse_suspect(struct session *s, struct command *cmd)
 	if (parse_command(s, cmd, &why) != IMAP_PARSE_OK)
 		return refuse_command(s, cmd, &why);
 	cmd->is_quiet = true;
-	return operation_begin(s, cmd, cmd->bytes) ? answer_no(cmd, "SERVERBUG", "this command " SUSPECT_REFUSAL)
-	                                           : CMD_DONE;
+	return operation_begin(s, cmd, cmd->bytes)
+	               ? answer_later(cmd, CAUSE_SUSPECT, "SERVERBUG", "this command " SUSPECT_REFUSAL)
+	               : CMD_DONE;
 }
 
 static void run_command(struct session *s, size_t n)

@@ -25,6 +25,8 @@ static void on_refusal(struct imap_input *i, const struct imap_refusal *r)
 
 	atomic_fetch_add(&s->backend->counters.limits_hit, 1);
 	session_leave_for(s, conn_input(i->conn));
+	if (r->found == FRAME_MORE)
+		client_report_cause(&s->client, inflight_cause(r->text));
 	buffer_add(&line, r->tag);
 	buffer_addf(&line, " %s %s\r\n", r->status, r->text);
 	session_send(s, &line);

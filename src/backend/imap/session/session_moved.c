@@ -131,9 +131,10 @@ enum cmd_step session_answer_moved(struct session *s, struct command *cmd)
 		(void)is_new_name_elsewhere(s, c->mailbox);
 	if (c->verb == IMAP_RENAME && !has_name_moved(s, &s->user.names, c->mailbox) &&
 	    is_new_name_elsewhere(s, c->target))
-		return answer_no(
-			cmd, "INUSE",
+		return answer_later(
+			cmd, CAUSE_MOVING, "INUSE",
 			"the mailbox above the new name has just moved to another server: try again in a minute");
 	cmd->is_quiet = true;
-	return answer_store_result(s, cmd, STORE_NOT_MASTER);
+	(void)answer_store_result(s, cmd, STORE_NOT_MASTER);
+	return answer_cause(cmd, CAUSE_MOVING);
 }

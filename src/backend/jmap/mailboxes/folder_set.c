@@ -170,6 +170,7 @@ static const struct folder *find_new_folder(struct call *c, struct folder_tree *
 		f = folder_by_name(t, name);
 	if (f != NULL && f->mailbox != 0)
 		return f;
+	call_note_cause(c, CAUSE_CONFLICT);
 	(void)call_fail(c, "serverPartialFail", "a new mailbox has been removed or hidden meanwhile");
 	return NULL;
 }
@@ -222,6 +223,8 @@ static bool fail_partial_update(struct call *c, const struct folder *f)
 {
 	json_t *refusal = call_keep(c, jmap_take_refusal(c));
 
+	if (!c->has_cause)
+		call_note_cause(c, CAUSE_CONFLICT);
 	return call_fail(c, "serverPartialFail", "mailbox %s was changed only in part: %.*s", f->id,
 	                 BYTES_FMT(json_get_bytes(refusal, "description")));
 }

@@ -28,7 +28,7 @@ json_t *principal_state(struct call *c)
 	uint64_t hash;
 
 	if (!principals_hash(&c->task.user, &hash)) {
-		(void)call_fail(c, "serverUnavailable", "this server cannot read the list of users now");
+		(void)call_unavailable(c, CAUSE_DIRECTORY, "this server cannot read the list of users now");
 		return NULL;
 	}
 	buffer_addf(&rest, "%d %s ", principals_are_listed(config), domain != NULL ? domain : "");

@@ -187,7 +187,7 @@ static json_t *list_share_notices(struct call *c)
 	}
 	registry_end(&t);
 	if (all == NULL)
-		(void)call_fail(c, "serverUnavailable", "this server cannot read the notifications now");
+		(void)call_unavailable(c, CAUSE_DIRECTORY, "this server cannot read the notifications now");
 	return all;
 }
 

@@ -197,7 +197,7 @@ bool share_with_plan(struct call *c, const struct share_scope *t, struct bytes a
 	if (!check_sharer(c, t, before, p))
 		return false;
 	if (!registry_suits(REGISTRY_TO_READ))
-		return call_fail(c, "serverUnavailable", "this server has not received the list of users yet");
+		return call_unavailable(c, CAUSE_DIRECTORY, "this server has not received the list of users yet");
 	return write_planned_acl(c, t, acl, p);
 }
 

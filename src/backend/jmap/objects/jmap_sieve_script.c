@@ -316,7 +316,8 @@ static bool check_sieve_credential(struct call *c)
 		return true;
 	protocols = callers_app_protocols(c, bytes_from(credential, prefix.n));
 	if (protocols == NULL)
-		return call_fail(c, "serverUnavailable", "the user's server does not know this application password");
+		return call_unavailable(c, CAUSE_DIRECTORY,
+		                        "the user's server does not know this application password");
 	return bytes_has_word(bytes_of(protocols), BYTES_LIT("sieve")) ||
 	       call_fail(c, "forbidden", "to change scripts, an application password needs the protocol sieve");
 }

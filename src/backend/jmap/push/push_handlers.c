@@ -30,7 +30,8 @@ static bool read_credential_of_call(struct call *c, struct push_credential *cred
 {
 	*credential_r = push_credential_read(c, credential_of_call(c));
 	return credential_r->validity != PUSH_DOUBTFUL ||
-	       call_fail(c, "serverUnavailable", "The account's server does not know the user or the VAPID key yet.");
+	       call_unavailable(c, CAUSE_DIRECTORY,
+	                        "The account's server does not know the user or the VAPID key yet.");
 }
 
 /* The record of KIND with ID, for as long as the call lasts. NULL if there is none, or the call has failed. */

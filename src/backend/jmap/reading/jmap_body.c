@@ -74,10 +74,11 @@ static enum blob_result blob_result_of(struct call *c, enum body_result result, 
 	case BODY_GONE:
 		return BLOB_NOT_FOUND;
 	case BODY_DAMAGED:
+		call_note_cause(c, CAUSE_DAMAGED);
 		(void)call_fail(c, "serverFail", "a message is damaged, and could not be repaired");
 		return BLOB_FAILED;
 	case BODY_UNAVAILABLE:
-		(void)call_fail(c, "serverUnavailable", "a message is in the archive, which is not available now");
+		(void)call_unavailable(c, CAUSE_ARCHIVE, "a message is in the archive, which is not available now");
 		return BLOB_FAILED;
 	default:
 		return jmap_body_fail(c, why);

@@ -181,8 +181,8 @@ bool email_facts_fetch(struct email_search *s)
 	struct email_lookup *lookups = NULL;
 
 	if (s->pass == MAX_SEARCH_PASSES)
-		return call_fail(s->call, "serverUnavailable",
-		                 "the mail is being moved faster than it can be searched");
+		return call_unavailable(s->call, CAUSE_CONFLICT,
+		                        "the mail is being moved faster than it can be searched");
 	for (unsigned fact = 0; fact < EMAIL_FACTS; fact++) {
 		if (s->wanted[fact].count > 0)
 			plan_lookups(s, fact, &lookups);

@@ -35,7 +35,7 @@ bool identity_is_allowed(struct call *c, struct bytes address)
 	return own_address_is_allowed(c->backend, c->task.shard->loop, bytes_of(c->head.user), c->head.user_id, address,
 	                              &why) ||
 	       (why.kind == FAULT_TRANSIENT &&
-	        call_fail(c, "serverUnavailable", "the user's addresses cannot be checked now"));
+	        call_unavailable(c, fault_cause(&why), "the user's addresses cannot be checked now"));
 }
 
 bool identity_has_address(const json_t *identity, struct bytes address)
@@ -75,7 +75,7 @@ static json_t *default_addresses(struct call *c, json_t **name_r)
 	*name_r = call_keep(c, json_string(json_get_text(registry_peek(t, ACCOUNT_RECORDS, id), "display_name")));
 	aliases_of_account(t, id, add_alias_address, &all);
 	if (registry_has_failed(t, &why)) {
-		(void)call_fail(c, "serverUnavailable", "the user's addresses cannot be read");
+		(void)call_unavailable(c, CAUSE_STORE_FAILED, "the user's addresses cannot be read");
 		all.list = NULL;
 	}
 	registry_end(&t);

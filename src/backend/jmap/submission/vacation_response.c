@@ -29,7 +29,7 @@ static json_t *list_vacation(struct call *c)
 	json_t *list = NULL;
 
 	if (!registry_is_certain(t, REGISTRY_TO_READ))
-		(void)call_fail(c, "serverUnavailable", "the settings of the account cannot be read");
+		(void)call_unavailable(c, CAUSE_DIRECTORY, "the settings of the account cannot be read");
 	else
 		list = json_pack("[{sssbsososososo}]", "id", "singleton", "isEnabled", v.is_enabled, "fromDate",
 		                 vacation_date_value(v.start), "toDate", vacation_date_value(v.end), "subject",
@@ -175,8 +175,10 @@ static bool store_vacation(struct call *c, struct vacation_update *u)
 	completion_init(&u->done);
 	registry_update(decide_vacation_update, end_vacation_update, u);
 	completion_wait(&u->done);
-	return u->why.kind == FAULT_NONE ||
-	       call_fail(c, "serverUnavailable", "the change is not confirmed: %s", u->why.what);
+	if (u->why.kind == FAULT_NONE)
+		return true;
+	call_note_cause(c, CAUSE_DIRECTORY);
+	return call_fail(c, "serverUnavailable", "the change is not confirmed: %s", u->why.what);
 }
 
 /* The registry has no operation ids. A change of the INBOX before and after the update shows a repeated call how far

@@ -70,6 +70,7 @@ bool email_outcome_fail(struct call *c, const struct email_outcome *o)
 
 static bool fail_lost_email(struct call *c, const struct new_email *n)
 {
+	call_note_cause(c, CAUSE_CONFLICT);
 	return call_fail(c, "serverPartialFail", "the email \"%s\" was created, but is no longer where it was stored",
 	                 n->creation_id);
 }

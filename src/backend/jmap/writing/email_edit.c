@@ -132,6 +132,8 @@ static void prepare_goals(struct call *c, struct email_edit *e, uint32_t email)
 static bool check_none_is_half_done(struct call *c, const struct email_edit *edits, size_t count)
 {
 	for (const struct email_edit *e = edits; e < edits + count; e++) {
+		if (e->is_half_done && !c->has_cause)
+			call_note_cause(c, CAUSE_CONFLICT);
 		if (e->is_half_done)
 			return call_fail(c, "serverPartialFail", "email %s was changed only in part: %s", e->id,
 			                 json_string_value(json_object_get(e->refusal, "description")));

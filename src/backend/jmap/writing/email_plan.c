@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "keyword_limits.h"
 #include "view_keywords.h"
 
 /* The copies of the email in one mailbox. */
@@ -323,7 +324,7 @@ void email_change_start(struct mail_step *s, const struct mail_user *u, mail_don
 bool email_refuse_with(struct call *c, const struct mail_error *e)
 {
 	/* The store has several limits on keywords, and most have no key. */
-	if (e->code == MAIL_LIMIT && e->limit.reason != NULL && strstr(e->limit.reason, "keywords") != NULL)
+	if (e->code == MAIL_LIMIT && is_keyword_limit_reason(e->limit.reason))
 		return jmap_refuse(c, "tooManyKeywords", "%s", e->why.what);
 	if (e->code == MAIL_NO_TARGET)
 		return jmap_refuse_property(c, "mailboxIds", "a mailbox was deleted or renamed during the call");

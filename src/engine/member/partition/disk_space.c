@@ -39,6 +39,8 @@ struct disk_space {
 	dev_t device;
 	atomic_bool is_refusing; /* the partition refuses mail because of the disk */
 	atomic_bool is_freeing;
+	atomic_bool has_measured;
+	atomic_uint_fast64_t room;
 	atomic_uint_fast64_t mail_bytes; /* of the journal and the packs, while the disk is nearly full */
 	atomic_uint_fast64_t kept_bytes; /* counted as far as needed, while the disk is stuck */
 	atomic_int_fast64_t growth;      /* disk_space_expect_growth() */
@@ -120,6 +122,7 @@ uint64_t disk_space_margin(const struct member_partition *p)
 
 static void measure(struct member_partition *p)
 {
+	struct file_space space;
 	struct fault ignored;
 
 	/* Without this probe a partition that receives no more mail would count as full forever. */
@@ -129,10 +132,28 @@ static void measure(struct member_partition *p)
 		(void)store_reserve_space(p->store, PROBE_BYTES, INTENT_GROWS, &ignored);
 	}
 	p->space->measure_ms = clock_mono_ms() + MEASURE_MS;
-	p->space->is_nearly_full = file_space(p->dir).available < disk_space_margin(p);
+	space = file_space(p->dir);
+	p->space->is_nearly_full = space.available < disk_space_margin(p);
 	if (p->space->is_nearly_full)
 		atomic_store(&p->space->mail_bytes, store_mail_bytes(p->store));
 	atomic_store(&p->space->is_refusing, store_is_disk_full(p->store));
+	atomic_store(&p->space->room,
+	             store_is_disk_full(p->store) || space.inodes < MIN_FREE_INODES ? 0 : space.available);
+	atomic_store(&p->space->has_measured, true);
+}
+
+bool disk_space_least_room(const struct local_member *m, uint64_t *room_r)
+{
+	*room_r = UINT64_MAX;
+	for (size_t i = 0; i < m->count; i++) {
+		struct disk_space *d = m->writers[i]->partition->space;
+		const uint64_t room = atomic_load(&d->room);
+
+		if (!atomic_load(&d->has_measured))
+			return false;
+		*room_r = room < *room_r ? room : *room_r;
+	}
+	return true;
 }
 
 bool disk_space_is_low(struct member_partition *p)

@@ -8,6 +8,7 @@
 
 #include "buffer.h"
 
+struct local_member;
 struct member_partition;
 
 void disk_space_open(struct member_partition *p);
@@ -16,6 +17,8 @@ void disk_space_free(struct member_partition *p);
 bool disk_space_is_low(struct member_partition *p);
 /* The free bytes below which a disk is nearly full. */
 uint64_t disk_space_margin(const struct member_partition *p);
+/* The free bytes of M's fullest disk, or 0 if one refuses mail. False: a partition has not measured yet. Any thread. */
+bool disk_space_least_room(const struct local_member *m, uint64_t *room_r);
 /* On a full replica: the master's mail takes BYTES more than this partition's copy, or less if they are negative. */
 void disk_space_expect_growth(struct member_partition *p, int64_t bytes);
 /* The margin plus the sum of that for the other partitions on the disk. If they shrink, they provide the margin. */

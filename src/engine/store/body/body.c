@@ -2,6 +2,7 @@
 #include "body.h"
 
 #include "body_backend.h"
+#include "cause.h"
 #include "store_archived.h"
 #include "store_set.h"
 #include "view_bodies.h"
@@ -16,6 +17,7 @@ enum body_result body_result_of(enum store_result result)
 static enum body_result report_gone(struct fault *why)
 {
 	(void)fault_set(why, FAULT_TRANSIENT, "the message has been expunged");
+	(void)fault_set_cause(why, CAUSE_CONFLICT);
 	return BODY_GONE;
 }
 
@@ -62,7 +64,10 @@ static enum body_result diagnose(const struct body_handle *h, struct fault *why)
 	store_view_close(&v);
 	if (result != BODY_OK)
 		return result;
-	return now.hash == h->hash ? BODY_DAMAGED : report_gone(why);
+	if (now.hash != h->hash)
+		return report_gone(why);
+	(void)fault_set_cause(why, CAUSE_DAMAGED);
+	return BODY_DAMAGED;
 }
 
 /* What a read may wait for. */

@@ -2,6 +2,8 @@
  */
 #include "archive_read.h"
 #include "body_backend.h"
+#include "body_wait.h"
+#include "cause.h"
 #include "log.h"
 #include "store_archived.h"
 #include "store_set.h"
@@ -10,6 +12,25 @@
 #define AHEAD_OBJECTS 8
 #define AHEAD_MESSAGES 500
 #define AHEAD_BYTES (8u << 20)
+
+static _Thread_local atomic_bool *archive_wait_flag;
+
+void body_show_archive_waits(atomic_bool *flag)
+{
+	archive_wait_flag = flag;
+}
+
+static bool wait_for_archive(struct store *s, const struct archive_read *r, struct buffer *to, struct fault *why)
+{
+	bool ok;
+
+	if (archive_wait_flag != NULL)
+		atomic_store(archive_wait_flag, true);
+	ok = store_read_archived(s, r, true, to, why);
+	if (archive_wait_flag != NULL)
+		atomic_store(archive_wait_flag, false);
+	return ok;
+}
 
 static bool locate_in_archive(struct store *s, lsn_t body, struct arena *a, struct body_location *l_r)
 {
@@ -60,6 +81,7 @@ enum body_result body_read_archived(const struct body_handle *h, const struct bo
 
 	if (h->access == BODY_LOCAL_ONLY) {
 		(void)fault_set(why, FAULT_TRANSIENT, "the message is archived");
+		(void)fault_set_cause(why, CAUSE_ARCHIVE);
 		return BODY_UNAVAILABLE;
 	}
 	if (store_read_archived(h->store, &r, false, to, why))
@@ -68,11 +90,13 @@ enum body_result body_read_archived(const struct body_handle *h, const struct bo
 		return BODY_ARCHIVED;
 	if (r.is_download && h->mailbox != 0 && store_archive(h->store) != NULL)
 		request_next_objects(h, l->record.number);
-	if (store_read_archived(h->store, &r, true, to, &cause))
+	if (wait_for_archive(h->store, &r, to, &cause))
 		return BODY_OK;
 	log_event(LOG_WARNING, "archive.read.failed", LOG_U64("lsn", l->body.body), LOG_FAULT(&cause));
 	/* Clients must keep the message even if an operator has to restore an object or a key first. */
 	(void)fault_set(why, FAULT_TRANSIENT, "%s", cause.what);
+	/* A member that has no archive is configured differently from the one that has archived the message. */
+	(void)fault_set_cause(why, store_archive(h->store) != NULL ? CAUSE_ARCHIVE : CAUSE_UNNAMED);
 	return BODY_UNAVAILABLE;
 }
 

@@ -2,6 +2,7 @@
 #include "ops_keywords_private.h"
 
 #include "index_keywords.h"
+#include "keyword_limits.h"
 #include "ops_limit.h"
 #include "ops_mailbox.h"
 #include "store_level.h"
@@ -125,14 +126,10 @@ static unsigned find_free_keyword_slot(struct keyword_edit *ed)
 static enum store_result keyword_limit_reached(struct keyword_edit *ed)
 {
 	if (ed->name_count - ed->exempt_count < ed->limit)
-		return limit_reached(ed->turn, "the mailbox and its expunged messages have too many keywords", NULL,
-		                     KEYWORD_SLOTS);
+		return limit_reached(ed->turn, keyword_limit_reason(KEYWORD_LIMIT_OF_SLOTS), NULL, KEYWORD_SLOTS);
 	if (ed->limit < ed->turn->keywords_max)
-		return limit_reached(
-			ed->turn,
-			"the mailbox has too many keywords for the server's format level; upgrade all its members",
-			NULL, ed->limit);
-	return limit_reached(ed->turn, "the mailbox has too many keywords", "imap_max_keywords", ed->limit);
+		return limit_reached(ed->turn, keyword_limit_reason(KEYWORD_LIMIT_OF_LEVEL), NULL, ed->limit);
+	return limit_reached(ed->turn, keyword_limit_reason(KEYWORD_LIMIT_OF_MAILBOX), "imap_max_keywords", ed->limit);
 }
 
 static unsigned add_keyword_name(struct keyword_edit *ed, struct bytes name, struct bytes key,
@@ -203,8 +200,7 @@ static bool has_room_for_sets(const struct keyword_edit *ed, uint64_t stored_byt
 
 static enum store_result keyword_set_limit_reached(struct keyword_edit *ed)
 {
-	return limit_reached(ed->turn, "the combinations of keywords in the mailbox need too many bytes", NULL,
-	                     MAX_KEYWORD_SET_BYTES);
+	return limit_reached(ed->turn, keyword_limit_reason(KEYWORD_LIMIT_OF_SETS), NULL, MAX_KEYWORD_SET_BYTES);
 }
 
 /* Assign REFERENCE to the set STORED. Returns false if it already refers to another set. */

@@ -2,6 +2,7 @@ layer_sources += files(
   'archive_types.c',
   'compressed_body.c',
   'dump_text.c',
+  'keyword_limits.c',
   'keywords.c',
   'number_set.c',
   'partition_files.c',

@@ -62,8 +62,7 @@ bool store_open_kv(struct store *s, const struct store_options *o, bool is_reade
 
 	s->kv = index_open(dir, store_map_of(o->map_size == 0 ? MAP_DEFAULT : o->map_size), is_reader, why);
 	free(dir);
-	if (s->kv == NULL && why != NULL &&
-	    strstr(why->what, "index_map_size") == NULL) /* a rebuild cannot cure that */
+	if (s->kv == NULL && why != NULL && why->code != KV_NO_ADDRESS_SPACE) /* a rebuild cannot cure that */
 		return fault_context(why, "the index (\"roost rebuild\" recreates it from the journal)");
 	return s->kv != NULL;
 }

@@ -46,8 +46,10 @@ static void review_open_requests(void *arg)
 	LIST_EACH(m, &timed.open)
 	{
 		struct timed_request *r = LIST_OBJECT(m, struct timed_request, in_loop);
-		const enum request_wait wait = r->waits_for != NULL ? r->waits_for(r) : REQUEST_WAITS;
+		enum request_wait wait = r->waits_for != NULL ? r->waits_for(r) : REQUEST_WAITS;
 
+		if (r->excuse != OUTCOME_SERVED)
+			wait = REQUEST_EXCUSED;
 		if (wait == REQUEST_EXCUSED)
 			r->progress_ms = now_ms;
 		r->is_overdue = wait == REQUEST_WAITS && note_if_overdue(r, now_ms);
@@ -57,6 +59,7 @@ static void review_open_requests(void *arg)
 void timed_request_begin(struct timed_request *r, struct shared_outcomes *outcomes, struct outcome_event event,
                          size_t size)
 {
+	r->excuse = OUTCOME_SERVED;
 	if (r->outcomes == outcomes || timed.is_stopped)
 		return;
 	timed_request_end(r, OUTCOME_IGNORED, BYTES_NONE);
@@ -92,6 +95,11 @@ static void keep_request_failure(struct shared_outcomes *o, struct bytes why)
 	}
 }
 
+void timed_request_refused(struct timed_request *r, enum outcome outcome)
+{
+	r->excuse = outcome == OUTCOME_FAILED ? OUTCOME_SERVED : outcome;
+}
+
 void timed_request_retry(struct timed_request *r, const char *why)
 {
 	if (r->outcomes == NULL)
@@ -103,11 +111,14 @@ void timed_request_retry(struct timed_request *r, const char *why)
 
 void timed_request_end(struct timed_request *r, enum outcome outcome, struct bytes why)
 {
-	const bool has_failed = outcome != OUTCOME_SERVED && outcome != OUTCOME_IGNORED;
 	struct shared_outcomes *o = r->outcomes;
+	bool has_failed;
 
 	if (o == NULL)
 		return;
+	if (r->excuse != OUTCOME_SERVED && (outcome == OUTCOME_FAILED || outcome == OUTCOME_UNANSWERED))
+		outcome = r->excuse;
+	has_failed = outcome != OUTCOME_SERVED && outcome != OUTCOME_IGNORED;
 	timed_request_progress(r);
 	r->outcomes = NULL;
 	list_remove(&r->in_loop);

@@ -42,6 +42,7 @@ struct timed_request {
 	struct list in_loop;
 	struct outcome_event event;
 	uint64_t progress_ms;
+	enum outcome excuse; /* of this attempt; OUTCOME_SERVED: it has none */
 	bool is_overdue;
 };
 
@@ -53,6 +54,9 @@ void timed_request_begin(struct timed_request *r, struct shared_outcomes *outcom
 /* These do nothing if R is not open. */
 /* A part of the answer has arrived. */
 void timed_request_progress(struct timed_request *r);
+/* The server has refused this attempt with an error that counts as OUTCOME. Unless that is OUTCOME_FAILED, the pause
+ * before the next attempt does not make R overdue, and OUTCOME replaces a failure with which R ends instead. */
+void timed_request_refused(struct timed_request *r, enum outcome outcome);
 /* An attempt has failed because of WHY, and another one follows. */
 void timed_request_retry(struct timed_request *r, const char *why);
 /* WHY describes a failure for the operator. */

@@ -25,7 +25,7 @@ SERVICES = {"mupdate": ("mupdate", "admin"),
 RESTART_ADVICE = "because it opens that copy only at its start"
 # These warnings outlast their cause, or wait for an operator. A test machine may be short of space, and a test's certificate is short-lived.
 LASTING_PROBLEMS = {"disk_low", "mail_deferred", "quarantined", "salvaged", "file_damaged", "backup_failed", "backup_files_failed",
-                    "certificate_expiring"}
+                    "certificate_expiring", "master_relieved"}
 # Faults up to these durations only change the order of events.
 HARMLESS_MS = {"slow": 60, "chaos": 60, "delay": 20, "stall": 150, "hang": 150, "cut": 150}
 # A member ends if its disk hangs, or has no room to cut its journal (docs/reference/cluster.md).

@@ -14,7 +14,7 @@ PUBLIC_HEADERS = {
     "changes": {"import.h", "intent.h", "intent_effect.h", "intent_subject.h", "store_quotas.h", "store_turn.h"},
     "view": {"imap_event.h", "prefetch.h", "store_set.h", "store_view.h", "view_digests.h", "view_find.h", "view_kept.h", "view_keywords.h", "view_others.h",
              "view_outbox.h", "view_quotas.h", "view_scripts.h"},
-    "body": {"body.h", "body_suspect.h"},
+    "body": {"body.h", "body_suspect.h", "body_wait.h"},
     "transfer": {"index_check.h", "pack_copy.h", "parcel.h", "store_compact.h", "store_copy.h", "store_erase.h", "store_fill.h"},
     "salvage": {"salvage_archived.h", "salvage_file.h", "store_salvage.h"},
     "open": {"cyrus_spool.h", "partition_list.h", "store.h", "store_identity.h", "store_readers.h"},

@@ -126,9 +126,9 @@ def test_only_two_deaths_in_a_row_end_a_command(pair, hows, is_refused):
     pair.lose_masters(hows, {"imap": b"RFC822.SIZE", "pop3": b"UIDL", "lmtp": subject.encode()}, send)
     (lines, done), uidl, (code, text) = imap.until("a"), pop3.line(), mta.reply()
     if is_refused:
-        assert lines == [] and done.startswith("NO [UNAVAILABLE] two servers in a row"), (lines, done)
-        assert uidl.startswith("-ERR [SYS/TEMP] two servers in a row"), uidl
-        assert code == 451 and "two servers in a row" in text, text
+        assert lines == [] and done.startswith("NO [UNAVAILABLE] the connection to the server was lost twice"), (lines, done)
+        assert uidl.startswith("-ERR [SYS/TEMP] the connection to the server was lost twice"), uidl
+        assert code == 451 and "the connection to the server was lost twice" in text, text
         # The same connections can try again.
         (lines, done), uidl, [(code, text)] = imap.cmd("FETCH 1 (RFC822.SIZE)"), pop3.cmd("UIDL 1"), mta.deliver("", ["bob"], message)
     assert lines == ["* 1 FETCH (RFC822.SIZE 10)"] and done.startswith("OK"), (lines, done)

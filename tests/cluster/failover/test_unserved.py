@@ -5,7 +5,6 @@ import itertools
 import os
 import re
 import signal
-import threading
 import time
 from unittest import mock
 
@@ -13,84 +12,17 @@ import pytest
 
 import schedule
 from promise_clients import Denied, Temporary, connected, deliver, imap, managesieve, pop3, text_of
-from promise_cluster import PAIR_AND_SINGLE, PromiseCluster, until_empty
+from promise_cluster import PAIR_AND_SINGLE, until_empty
 from promise_story import concurrently
 from roost import PASSWORD, RESTRICTED, SeparatedFrontend, reload, write_server_file
+from served_site import USERS, create, moves, partner_of, read, receive, row, site, timed, traffic
 
 pytestmark = pytest.mark.skipif(not schedule.IS_ACTIVE, reason="only the scheduler injects these faults")
-
-USERS = "ann", "bob", "cat"
-NUMBERS = itertools.count()
-
-
-@contextlib.contextmanager
-def site(servers=None, frontends=1, home="backenda", **values):
-    cluster = PromiseCluster(servers or {"backenda": 2}, frontends, new_user_folders="INBOX", **values).__enter__()
-    try:
-        for user in USERS:
-            create(cluster, user, home)
-        yield cluster
-    finally:
-        cluster.kill()
-
-
-def create(cluster, user, server):
-    cluster.run("user", "create", user, server, "--password-stdin", text=PASSWORD + "\n").check_returncode()
-
-
-def receive(frontend, user):
-    assert deliver(frontend, user, text_of(f"m{next(NUMBERS)}"))
-
-
-def read(frontend, user):
-    with imap(frontend, user, PASSWORD) as session:
-        return session.subjects("INBOX")
-
-
-def timed(request, *arguments):
-    """Whether it was served, and after how many seconds."""
-    began = time.monotonic()
-    with contextlib.suppress(Temporary):
-        request(*arguments)
-        return True, time.monotonic() - began
-    return False, time.monotonic() - began
-
-
-@contextlib.contextmanager
-def traffic(frontends, users=USERS, requests=(receive, read), pause=3):
-    def work(request, frontend, user):
-        while not is_over.is_set():
-            timed(request, frontend, user)
-            is_over.wait(pause)
-
-    is_over = threading.Event()
-    with concurrent.futures.ThreadPoolExecutor(99) as pool:
-        jobs = [pool.submit(work, *client) for client in itertools.product(requests, frontends, users)]
-        try:
-            yield
-        finally:
-            is_over.set()
-    for job in jobs:
-        job.result()
-
-
-def moves(cluster):
-    masters = re.findall(r" directory\.reign\.granted .*server=backenda .*master=(\w+)", cluster.mupdate.text())
-    assert masters
-    return sum(a != b for a, b in itertools.pairwise(masters))
-
-
-def row(frontend, service, server="backenda"):
-    return next(r for r in frontend.page()["outcomes"] if (r["server"], r["service"]) == (server, service))
 
 
 def counts(frontend, *names):
     found = row(frontend, *names)
     return [found[counter] for counter in ("served", "late", "failed", "unanswered")]
-
-
-def partner_of(cluster, master):
-    return next(member for member in cluster.members if member is not master)
 
 
 def test_requests_are_counted_without_the_clients_mistakes():

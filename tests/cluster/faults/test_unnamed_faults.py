@@ -1,6 +1,6 @@
 """Faults for which Roost has no check of its own: each thread stalls, each directory's files fail, and each link is cut in each direction.
 
-A minute later, the clients are served or the status is critical. If only one member has the fault, they are served.
+A minute later, the clients are served or the status is critical. If only one member has the fault, they are served. If the members share it, the role stays.
 The faults are derived from a sound cluster's threads, files and links. TEST_FAULTS=REGEX selects some, and -s prints each result."""
 import collections
 import concurrent.futures
@@ -10,6 +10,7 @@ import functools
 import itertools
 import os
 import re
+import secrets
 import signal
 import threading
 import time
@@ -18,8 +19,11 @@ from unittest import mock
 import pytest
 
 import promise_clients
+import s3
 import schedule
-from promise_clients import Denied, Temporary, Web, deliver, imap, text_of
+from causes import archive_keys, upload_script
+from ldap_peer import Half, LdapPeer, done, found
+from promise_clients import Denied, Temporary, Web, deliver, imap, literal, text_of
 from promise_cluster import PromiseCluster, until_empty
 from promise_story import concurrently
 from roost import PASSWORD
@@ -34,6 +38,7 @@ UNUSED_S = 12  # a thread or file that nothing has needed by then is not waited 
 LARGE_BYTES = 300_000
 MAX_NEW_MASTERS = 2
 FINAL_EXITS = {2, 3}  # RestartPreventExitStatus of the units
+LAYOUTS = {"spread": (2, 2), "one_busy": (3, 1)}  # how many frontends there are, and how many of them have clients
 PROCESSES = {"master": "backend:MASTER", "replica": "backend:REPLICA", "directory": "mupdate:mupdate", "frontend": "frontend:frontend1",
              "login": "login:frontend1-login"}
 
@@ -56,9 +61,10 @@ class Client:
         self.acknowledged.append(subject)
 
     def read(self):
+        latest = self.acknowledged[-1:]  # another visit may deliver more after the SELECT
         with imap(self.frontend, self.user, PASSWORD) as session:
             session.must("SELECT INBOX")
-            for subject in self.acknowledged[-1:]:
+            for subject in latest:
                 found = re.search(r"SEARCH (\d+)", session.must(f"UID SEARCH BODY {subject}"))
                 assert found and f"text of {subject}" in session.must(f"UID FETCH {found[1]} BODY[]"), f"{self.user} misses {subject}"
 
@@ -66,10 +72,13 @@ class Client:
         with Web(self.frontend.http, self.user, PASSWORD) as web:
             assert len(self.acknowledged) <= len(web.results(("Email/query", {}))[0]["ids"])
 
+    def steps(self):
+        return self.receive, self.read, *[self.browse] * self.is_demanding
+
     def visit(self):
         """Returns the failures."""
         failures = []
-        for step in self.receive, self.read, *[self.browse] * self.is_demanding:
+        for step in self.steps():
             try:
                 step()
             except (Temporary, TimeoutError) as error:
@@ -101,16 +110,17 @@ def welcome(cluster):
 
 
 @contextlib.contextmanager
-def site():
+def site(layout="spread", **values):
     """Gives the cluster, its clients, and the members' names by their roles."""
-    cluster = PromiseCluster({"backenda": 2}, loops=2, new_user_folders="INBOX")
+    frontends, busy = LAYOUTS[layout]
+    cluster = PromiseCluster({"backenda": 2}, frontends, loops=2, new_user_folders="INBOX", **values)
     for member in cluster.members:
         del member.values["lease_ms"]
     with contextlib.ExitStack() as stack, mock.patch.object(promise_clients, "PATIENCE", ANSWER_S):
         stack.callback(cluster.__enter__().kill)
         for user in USERS:
             create(cluster, user).check_returncode()
-        clients = list(map(Client, USERS, itertools.cycle(cluster.frontends)))
+        clients = list(map(Client, USERS, itertools.cycle(cluster.frontends[:busy])))
         assert not visit_all(clients)
         master = cluster.master("backenda")
         yield cluster, clients, {"MASTER" if member is master else "REPLICA": member.name for member in cluster.members}
@@ -164,7 +174,7 @@ def files(process):
 
 
 def links(process):
-    """With each peer, with all peers of a kind, and with everybody. One frontend of two cannot show that a member has failed."""
+    """With each peer, with all peers of a kind, and with everybody. One frontend alone cannot show that a member has failed."""
     peers = [peer for peer in PROCESSES.values() if {f"{process} {peer}", f"{peer} {process}"} & set(survey()["links"])]
     blamed = {"*": True}
     for peer in peers:
@@ -190,7 +200,7 @@ def endure(fault, must_serve, cluster, clients, names):
         health, failures = concurrently([cluster.health, lambda: visit_all(clients)])
         if down := {p["subject"] for p in health["problems"] if p["kind"] == "frontend_down" and p["severity"] != "critical"}:
             # The status claims that the other frontend is enough, so the clients use that one.
-            other, = (frontend for frontend in cluster.frontends if frontend.name not in down)
+            other, *_ = (frontend for frontend in cluster.frontends if frontend.name not in down)
             failures = visit_all([client.at(other) for client in clients])
     critical = {p["kind"] for p in health["problems"] if p["severity"] == "critical"}
     assert not failures or (critical and not must_serve), f"{len(failures)} failures, as {failures[0]}; the status: {health['headline']}"
@@ -210,6 +220,21 @@ def test_a_member_that_receives_nothing_leaves_the_server_to_its_partner(member)
         assert endure(f"mute,*,backend:{member}", True, *parts) == "served"
 
 
+def test_a_stalled_pool_does_not_block_the_loops():
+    """Scripts are compiled there, by threads of low priority."""
+    with site() as (cluster, clients, names):
+        with schedule.faults(f"freeze,backend:{names['MASTER']}/user-pool,500,1"):  # so that it gets several threads
+            for _ in range(2):
+                concurrently([functools.partial(upload_script, cluster.frontends[0], user) for user in USERS])
+        upload_script(cluster.frontends[0], USERS[-1])
+        with schedule.faults(f"stuck,backend:{names['MASTER']}/user-pool"):
+            for _ in range(4):
+                with pytest.raises((Temporary, TimeoutError)):
+                    upload_script(cluster.frontends[0], USERS[-1])
+                assert not visit_all(clients[:-1])
+        assert set(terms(cluster)) == {names["MASTER"]}
+
+
 @pytest.mark.parametrize("fault", ["blocked,mupdate:*,*/registry-*", "stuck,mupdate:*/registry*"])
 def test_a_failover_does_not_wait_for_the_registry_of_the_directory(fault):
     with site() as (cluster, clients, _), schedule.faults(fault) as window, working(cluster, clients):
@@ -223,12 +248,13 @@ def test_a_failover_does_not_wait_for_the_registry_of_the_directory(fault):
 @pytest.mark.slow
 @pytest.mark.parametrize("faults_of", [threads, files, links])
 @pytest.mark.parametrize("daemon", PROCESSES)
-def test_clients_are_served_or_the_status_is_critical(daemon, faults_of):
+@pytest.mark.parametrize("layout", LAYOUTS)
+def test_clients_are_served_or_the_status_is_critical(layout, daemon, faults_of):
     """A cluster is used again until its term changes, because members remember their hand-overs."""
     pending = [item for item in faults_of(PROCESSES[daemon]).items() if re.search(os.environ.get("TEST_FAULTS", ""), item[0])]
     failed = []
     while pending:
-        with site() as (cluster, clients, names):
+        with site(layout) as (cluster, clients, names):
             first_terms = terms(cluster)
             try:
                 while pending and terms(cluster) == first_terms:
@@ -238,3 +264,105 @@ def test_clients_are_served_or_the_status_is_critical(daemon, faults_of):
                 print(fault, "FAILED in", os.path.basename(cluster.dir), str(error).partition("\n")[0], flush=True)
                 failed.append(fault)
     assert not failed
+
+
+class SharingClient(Client):
+    """It also needs what the members share: the archive for old mail, LDAP for a group's folder, and the directory for a new folder."""
+
+    def use(self, *commands):
+        with imap(self.frontend, self.user, PASSWORD) as session:
+            for command in commands:
+                if not (reply := session.attempt(command)[1]).startswith("OK"):
+                    raise Temporary(reply)
+
+    def read_old_mail(self):
+        self.use("EXAMINE Old", "FETCH 1 BODY.PEEK[]")
+
+    def use_team_folder(self):
+        self.use('EXAMINE "Shared Folders/team"')
+
+    def file_mail(self):
+        self.use(f"CREATE Folder{next(self.numbers)}")
+
+    def steps(self):
+        return self.read_old_mail, self.use_team_folder, self.file_mail, *super().steps()
+
+
+class Newcomer(SharingClient):
+    """No daemon has cached its groups."""
+
+    def __init__(self, cluster):
+        super().__init__(f"new{len(cluster.commands)}", cluster.frontends[0])
+        create(cluster, self.user).check_returncode()
+
+    def steps(self):
+        return self.use_team_folder, self.receive, self.read
+
+
+def answer_with_group(base, search, attribute):
+    return [found("cn=staff," + base, "cn", ["staff"]), done()]
+
+
+@contextlib.contextmanager
+def sharing_site(directory):
+    """Gives the cluster, its clients, and the servers of the archive and LDAP."""
+    with contextlib.ExitStack() as stack:
+        archive, ldap = stack.enter_context(s3.S3Server()), LdapPeer(answer_with_group)
+        stack.callback(ldap.stop)
+        cluster, _, _ = stack.enter_context(site("one_busy", **archive_keys(archive, directory), auth_mech="pts", ldap_uri=ldap.url, ldap_base="dc=example",
+                                                 ldap_member_base="dc=example", ldap_member_method="filter", ptscache_timeout=5))
+        with imap(cluster.master("backenda"), "admin", PASSWORD) as session:
+            session.must("CREATE team")
+            session.must("SETACL team group:staff lrs")
+        clients = [SharingClient(user, cluster.frontends[0]) for user in USERS]
+        for client in clients:
+            client.use("CREATE Old", "APPEND Old " + literal("Subject: old\r\n\r\n" + "".join(secrets.token_hex(38) + "\r\n" for _ in range(2000))))
+        for member in cluster.members:
+            cluster.run("compact", at=member).check_returncode()
+        until_empty(lambda: visit_all(clients), "all are served", DEADLINE_S)
+        yield cluster, clients, archive, ldap
+
+
+# Each of these gives a context for each fault of something that the members share.
+
+def archive_faults(archive, _):
+    @contextlib.contextmanager
+    def failing(fault):
+        archive.fault = fault
+        yield
+        archive.fault = None
+    return {fault: failing(fault) for fault in sorted(s3.FAULTS)}
+
+
+def ldap_faults(_, ldap):
+    answers = {"silent": [], "unavailable": [done(52)], "busy": [done(51)], "half": [Half(done())]}
+    return {name: mock.patch.object(ldap, "answer", lambda *_, answer=answer: answer) for name, answer in answers.items()}
+
+
+def directory_faults(*_):
+    process = PROCESSES["directory"]
+    cuts = [f"mute,{a},{b}" for peers in ("*", "backend:*", "frontend:*") for a, b in ((process, peers), (peers, process))]
+    return {fault: schedule.faults(fault) for fault in (*threads(process), *files(process), *cuts)}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("faults_of", [archive_faults, ldap_faults, directory_faults])
+def test_a_fault_that_the_members_share_moves_no_role(faults_of, tmp_path):
+    survey()
+    harmful = []
+    with sharing_site(tmp_path) as (cluster, clients, *servers):
+        masters = set(terms(cluster))
+        for name, fault in faults_of(*servers).items():
+            if not re.search(os.environ.get("TEST_FAULTS", ""), name):
+                continue
+            schedule.extend(1000)
+            if faults_of is ldap_faults:
+                clients = [Newcomer(cluster) for _ in USERS]
+            with fault, working(cluster, clients):
+                time.sleep(DEADLINE_S)
+                harmful += [name] * bool(visit_all(clients))
+            with working(cluster, clients):
+                until_empty(lambda: visit_all(clients), f"all are served after {name}", 2 * DEADLINE_S)
+            print(name, "was noticed" * (name in harmful), flush=True)
+            assert set(terms(cluster)) == masters, f"{name} has moved the role"
+    assert harmful, "no client has needed it"

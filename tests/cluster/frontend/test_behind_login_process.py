@@ -1,13 +1,14 @@
 """A login process that lacks changes which its frontend has confirmed."""
 import contextlib
 import shutil
+import signal
 
 import pytest
 
 import registry
 from api import PREFIX, Api, basic, bearer, exchange
 from relay import Relay
-from roost import Raw, status, wait_for
+from roost import Raw, http, send_signal, status, wait_for
 from separated import Site
 
 NEW_PASSWORD = "another-long-password"
@@ -58,6 +59,66 @@ def test_requests_fail_temporarily_while_it_is_cut_off(site, restarts):
     await_current_copies(site)
     assert token_status(site, token) == 401
     assert login_answer(site, name, NEW_PASSWORD).startswith("OK")
+
+
+def readiness(site):
+    return http(f"127.0.0.1:{site.front.admin}", "/readyz")
+
+
+def test_the_frontend_is_not_ready_while_it_refuses_logins(site):
+    name, _ = site.new_user()
+    site.relay.move(None)
+    site.roost("user", "passwd", name, text=NEW_PASSWORD)
+    assert "login_accounts: its login process lacks changes" in wait_for(lambda: (r := readiness(site))[0] == 503 and r[1], "it is not ready", pause=0.5)
+    assert [(p["kind"], p["severity"]) for p in site.roost("status", "--json")["health"]["problems"]] == [("login_process_cut_off", "critical")]
+    site.mupdate.kill()
+    wait_for(lambda: readiness(site)[0] == 200, "it serves from its copy, like all others", pause=0.5)
+    site.mupdate.start()
+    wait_for(lambda: readiness(site)[0] == 503, "it is behind again", pause=0.5)
+    site.relay.move(site.mupdate_port)
+    wait_for(lambda: readiness(site)[0] == 200, "it is ready again", pause=0.5)
+    assert login_answer(site, name, NEW_PASSWORD).startswith("OK")
+
+
+def test_the_directory_drops_it_while_it_is_frozen(site):
+    name, password = site.new_user()
+    site.expect_event("directory.session.silent")
+    send_signal(site.front.login.process.pid, signal.SIGSTOP)
+    try:
+        site.roost("user", "passwd", name, text=NEW_PASSWORD)
+        wait_for(lambda: readiness(site)[0] == 503, "the frontend is not ready", pause=0.5)
+    finally:
+        send_signal(site.front.login.process.pid, signal.SIGCONT)
+    assert login_answer(site, name, password).startswith("NO")
+    await_current_copies(site)
+    assert login_answer(site, name, NEW_PASSWORD).startswith("OK")
+
+
+@pytest.mark.parametrize("directory", ["up", "unreachable", "down"])
+def test_revocations_hold_when_it_continues_after_being_dropped(site, directory):
+    name, password = site.new_user()
+    users = Api(f"127.0.0.1:{site.front.http}")
+    cookie = {"Cookie": users.request("POST", "/login", {"name": name, "password": password}).headers["Set-Cookie"].split(";")[0]}
+    token = site.roost("token", "create", "script", "users:read", "--json")
+    assert login_answer(site, name, password).startswith("OK") and token_status(site, token) == 200
+    site.expect_event("directory.session.silent")
+    with contextlib.closing(Raw(site.front.imap, timeout=60)) as early:
+        early.line()
+        send_signal(site.front.login.process.pid, signal.SIGSTOP)
+        try:
+            site.roost("user", "passwd", name, text=NEW_PASSWORD)
+            site.roost("token", "revoke", token["id"])
+            if directory == "unreachable":
+                site.relay.move(None)
+            if directory == "down":
+                site.mupdate.kill()
+            early.send(f"a LOGIN {name} {password}\r\n".encode())
+        finally:
+            send_signal(site.front.login.process.pid, signal.SIGCONT)
+        assert early.until("a")[1].startswith("NO")
+    assert token_status(site, token) in (401, 503)
+    assert {users.request("GET", "/login", headers=headers).status for headers in (cookie, basic(name, password))} <= {401, 503}
+    assert login_answer(site, name, password).startswith("NO")
 
 
 def test_missed_revocations_hold_while_the_directory_is_down(site):

@@ -137,6 +137,7 @@ bench-all: deps all
 	@bench/imap
 	@bench/cost
 	@bench/fairness
+	@bench/overload
 	@bench/instructions
 	@bench/cold
 	@bench/day

@@ -1,12 +1,13 @@
 /* load.c - the load generator of bench/: options, connections, the loop, the figures as one line of JSON.
  *
  * usage: load MODE --to HOST:PORT --connections N (--count M | --seconds S) --words FILE [--size B] [--id TEXT]
- *             [--journal FILE] [--idle] [--tls] [--command TEXT] [--messages FILE] [--rate N]
+ *             [--journal FILE] [--idle] [--tls] [--command TEXT] [--messages FILE] [--rate N] [--from-connect]
  * MODE: lmtp (WORDS: recipients), noop, append, login, idle (WORDS: user:password); idle holds its connections until
  * standard input ends. With --tls the port is one of TLS from the first byte; no certificate is checked.
  * noop sends --command in place of NOOP. lmtp and append take their messages from --messages, each behind a line with
  * its size, and give each a Message-ID. login uses all WORDS in turn. With --rate, N messages a second arrive at random
- * times, whatever the answers take. */
+ * times, whatever the answers take. With --from-connect, a connection's first delivery is timed from connect().
+ * max_ms includes the deliveries that were refused, lost or never answered. */
 #include "load.h"
 
 #include <arpa/inet.h>
@@ -133,6 +134,24 @@ void client_sendf(struct client *c, const char *fmt, ...)
 	client_send(c, text, n < 0 ? 0 : (size_t)n < sizeof(text) ? (size_t)n : sizeof(text) - 1);
 }
 
+/* Returns how long the operation of C has taken so far. */
+static uint64_t note_wait(const struct client *c)
+{
+	const uint64_t wait_ns = now_ns() - c->begun_ns;
+
+	if (wait_ns > c->run->longest_ns)
+		c->run->longest_ns = wait_ns;
+	return wait_ns;
+}
+
+/* Whether C waits for the end of a delivery, or for a greeting whose time counts. */
+static bool is_delivering(const struct client *c)
+{
+	if (c->run->mode != &mode_lmtp)
+		return false;
+	return c->id != 0 || c->is_first;
+}
+
 void client_again(struct client *c)
 {
 	struct run *r = c->run;
@@ -144,6 +163,9 @@ void client_again(struct client *c)
 	c->fd = -1;
 	c->in_size = c->out_size = c->out_at = 0;
 	c->is_waiting_to_write = false;
+	if (is_delivering(c))
+		(void)note_wait(c);
+	c->is_first = false;
 	if (c->id != 0 && r->mode == &mode_lmtp) {
 		r->lost++;
 		if (r->journal != NULL)
@@ -180,11 +202,14 @@ void client_good(struct client *c)
 		r->times_cap = r->times_cap * 2 + 1024;
 		r->times_us = grow(r->times_us, r->times_cap * sizeof(*r->times_us));
 	}
-	r->times_us[r->done++] = (uint32_t)((now - c->begun_ns) / 1000);
+	r->times_us[r->done] = (uint32_t)(note_wait(c) / 1000);
+	r->sum_us += r->times_us[r->done++];
 }
 
 void client_bad(struct client *c, const char *line)
 {
+	if (is_delivering(c))
+		(void)note_wait(c);
 	if (c->run->errors++ < 5)
 		(void)fprintf(stderr, "load: refused: %s\n", line);
 }
@@ -284,17 +309,25 @@ static int by_value(const void *a, const void *b)
 static void report(struct run *r)
 {
 	double span = (double)(r->last_ns - r->begun_ns) / 1e9;
-	size_t n = (size_t)r->done;
+	size_t n = (size_t)r->done, unfinished = 0;
 
+	for (size_t i = 0; i < r->connections; i++) {
+		if (!is_delivering(&r->clients[i]))
+			continue;
+		(void)note_wait(&r->clients[i]);
+		unfinished++;
+	}
 	if (n > 0)
 		qsort(r->times_us, n, sizeof(*r->times_us), by_value);
 	(void)printf(
 		"{\"mode\": \"%s\", \"connections\": %zu, \"done\": %llu, \"refused\": %llu, \"lost\": %llu, \"seconds\": %.3f, "
-		"\"rate\": %.1f, \"p50_ms\": %.3f, \"p99_ms\": %.3f, \"max_ms\": %.3f, \"stall_ms\": %.3f}\n",
+		"\"rate\": %.1f, \"p50_ms\": %.3f, \"p99_ms\": %.3f, \"max_ms\": %.3f, \"stall_ms\": %.3f, "
+		"\"mean_ms\": %.3f, \"unfinished\": %zu}\n",
 		r->mode->name, r->connections, (unsigned long long)r->done, (unsigned long long)r->errors,
 		(unsigned long long)r->lost, n > 0 ? span : 0, n > 0 ? (double)n / span : 0,
 		n > 0 ? r->times_us[n / 2] / 1e3 : 0, n > 0 ? r->times_us[n * 99 / 100] / 1e3 : 0,
-		n > 0 ? r->times_us[n - 1] / 1e3 : 0, (double)r->stall_ns / 1e6);
+		(double)r->longest_ns / 1e6, (double)r->stall_ns / 1e6, n > 0 ? (double)r->sum_us / 1e3 / (double)n : 0,
+		unfinished);
 }
 
 static bool all_settled(const struct run *r)
@@ -310,6 +343,7 @@ static void connect_due(struct run *r)
 {
 	uint64_t now = now_ns();
 
+	r->connected_ns = now;
 	for (size_t i = 0; i < r->connections; i++) {
 		struct client *c = &r->clients[i];
 
@@ -347,7 +381,7 @@ static void loop(struct run *r)
 				on_readable(c);
 			flush(c);
 		}
-		if (n < 256)
+		if (n < 256 || now_ns() > r->connected_ns + AGAIN_NS)
 			connect_due(r);
 		if (!is_idle && r->count == 0 && now_ns() > r->end_ns + 60000000000ull) {
 			(void)fprintf(stderr, "load: some answers never came\n");
@@ -466,6 +500,8 @@ int main(int argc, char **argv)
 	for (int i = 2; i < argc; i++) {
 		if (strcmp(argv[i], "--idle") == 0)
 			r.wants_idle = true;
+		else if (strcmp(argv[i], "--from-connect") == 0)
+			r.is_from_connect = true;
 		else if (strcmp(argv[i], "--tls") == 0)
 			r.tls = SSL_CTX_new(TLS_client_method());
 		else if (i + 1 < argc)

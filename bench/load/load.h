@@ -30,6 +30,7 @@ struct client {
 	uint64_t id;       /* of the message under way; 0: none */
 	uint64_t again_ns; /* when to connect again; 0: not waiting */
 	uint64_t due_ns;   /* when its next message arrives, with a rate; 0: not waiting */
+	bool is_first;     /* BEGUN_NS is the time of connect(), and no message has begun */
 	bool is_settled;   /* logged in and idle */
 };
 
@@ -58,16 +59,20 @@ struct run {
 	char *body;      /* after the mark; SIZE bytes */
 	bool wants_idle; /* mode idle: send IDLE */
 
-	const char *command; /* mode noop: sent in place of NOOP */
-	double rate;         /* mode lmtp: random arrivals a second; 0: each connection sends without pause */
-	uint64_t arrival_ns; /* of the newest message */
-	FILE *messages;      /* modes lmtp and append: sent in turn; NULL: always BODY */
+	const char *command;  /* mode noop: sent in place of NOOP */
+	double rate;          /* mode lmtp: random arrivals a second; 0: each connection sends without pause */
+	uint64_t arrival_ns;  /* of the newest message */
+	FILE *messages;       /* modes lmtp and append: sent in turn; NULL: always BODY */
+	bool is_from_connect; /* mode lmtp: a connection's first delivery is timed from connect() */
 
 	uint64_t started, done, errors, lost;
 	uint64_t first_ns, last_ns; /* of the good answers */
 	uint64_t stall_ns;          /* longest time between two */
 	uint32_t *times_us;         /* of each good answer */
 	size_t times_cap;
+	uint64_t sum_us;       /* of those */
+	uint64_t longest_ns;   /* of any operation */
+	uint64_t connected_ns; /* when the clients that are due were last looked for */
 	size_t settled;
 	bool is_over;
 	uint64_t begun_ns, end_ns;

@@ -12,7 +12,9 @@ static void send_envelope(struct client *c, uint64_t begun_ns)
 	struct run *r = c->run;
 
 	c->id = ++r->started;
-	c->begun_ns = begun_ns;
+	if (!c->is_first)
+		c->begun_ns = begun_ns;
+	c->is_first = false;
 	c->step = LMTP_MAIL;
 	client_sendf(c, "MAIL FROM:<bench@example.org>\r\nRCPT TO:<%s>\r\nDATA\r\n", r->words[c->id % r->word_count]);
 }
@@ -27,7 +29,7 @@ static void begin(struct client *c)
 {
 	struct run *r = c->run;
 
-	if (!run_wants_more(r)) {
+	if (!run_wants_more(r) && !c->is_first) {
 		c->is_settled = true;
 		return;
 	}
@@ -46,6 +48,8 @@ static void begin(struct client *c)
 static void connected(struct client *c)
 {
 	c->step = LMTP_BANNER;
+	c->is_first = c->run->is_from_connect;
+	c->begun_ns = now_ns();
 }
 
 static void answered(struct client *c, const char *line)
@@ -55,11 +59,11 @@ static void answered(struct client *c, const char *line)
 	if (r->journal != NULL)
 		(void)fprintf(r->journal, "%s-%llu %.3s %s\n", r->id, (unsigned long long)c->id, line,
 		              r->words[c->id % r->word_count]);
-	c->id = 0;
 	if (line[0] == '2')
 		client_good(c);
 	else
 		client_bad(c, line);
+	c->id = 0;
 	begin(c);
 }
 

@@ -49,7 +49,7 @@ layer_uses = {
   'observe/health': ['base'],
   'observe/trace': ['base', 'mime', 'postfix'],
   'observe/events': ['base', 'names', 'net', 'client'],
-  'observe/admin': ['base', 'mime', 'health', 'net', 'client'],
+  'observe/admin': ['base', 'mime', 'health', 'net', 'client', 'registry', 'accounts'],
   'daemon/peer': ['base', 'sandbox', 'names', 'imap', 'mupdate', 'net', 'client', 'auth', 'registry', 'accounts', 'tokens'],
   'daemon/session': ['base', 'names', 'search', 'imap', 'mime', 'lmtp', 'pop3', 'managesieve', 'sieve', 'net', 'auth', 'login', 'registry', 'accounts', 'audit', 'sources'],
   'daemon/http_server': ['base', 'http', 'net', 'auth', 'registry', 'login', 'channel'],
@@ -157,7 +157,7 @@ layer_uses = {
   'cli/migration': ['cli/import'],
   'cli/restore': ['dav', 'cli/repository'],
   'cli/undelete': ['cli/collections', 'cli/move', 'cli/store'],
-  'cli/setup': ['mta', 'cli/domains', 'cli/local'],
+  'cli/setup': ['mta', 'cli/domains', 'cli/local', 'cli/queue'],
   'cli': ['cli/audit', 'cli/trace', 'cli/sharing', 'cli/site_import', 'cli/servers', 'cli/backup', 'cli/migration', 'cli/restore', 'cli/undelete', 'cli/setup'],
 
   'api': ['base', 'kv', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'objects', 'store', 'imported', 'peer', 'registry', 'accounts', 'audit', 'sources', 'tokens', 'cli/users', 'cli/undelete', 'cli', 'dav', 'postfix'],

@@ -33,6 +33,7 @@ web_files = files(
   'console/mail-path.js',
   'console/main.js',
   'console/parts.js',
+  'console/problems.js',
   'console/queue.js',
   'console/reset-link.js',
   'console/restore.js',

@@ -10,10 +10,13 @@ import subprocess
 from pathlib import Path
 
 import scratch
+import tools
+from api import Api, basic
 from postfix_queue import PostfixQueue, record
-from roost import ROOST, Murder, roost, wait_for, write_admin_config
+from roost import PASSWORD, ROOST, Murder, roost, wait_for, write_admin_config
 
 SECRET = "a-secret-for-the-copies-of-the-queue"
+KEYS = {"virtdomains": "userid", "defaultdomain": "example.org"}
 numbers = itertools.count(1)
 
 
@@ -45,12 +48,13 @@ class CopyingHost:
         self.dir, self.config, self.log, self.process = self.queue.dir, Path(m.dir, f"{name}-admin.conf"), Path(m.dir, f"{name}-copies.log"), None
         keys = {"queue_copy_owner": frontend or name, "queue_copy_server": "backenda", "queue_copy_secret": SECRET, **m.keys_of("commands"), **keys}
         write_admin_config(self.config, m.mupdate_port, m.password, **keys)
+        self.executable = ROOST
         self.start()
 
     def launch(self):
         (self.dir / "roost/control").unlink(missing_ok=True)
         with open(self.log, "ab") as log:
-            self.process = scratch.popen([ROOST, "queue", "serve-copies", "--sandbox", "-C", self.config], env={**os.environ, **self.queue.environment()},
+            self.process = scratch.popen([self.executable, "queue", "serve-copies", "--sandbox", "-C", self.config], env={**os.environ, **self.queue.environment()},
                                          stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def start(self):
@@ -147,6 +151,27 @@ def cluster(**keys):
         m.wait_master()
         m.host = lambda *names, **more: undo.enter_context(contextlib.closing(CopyingHost(m, *names, **more)))
         yield m
+
+
+def start_hosts(m, count):
+    """Hosts with a frontend each, in a cluster with KEYS. M gets tool() for commands, and the first frontend's api."""
+    hosts = []
+    for n in range(1, count + 1):
+        hosts.append(m.host(f"frontend{n}"))
+        m.add_frontend({**KEYS, "queue_socket": hosts[-1].queue.socket}, web=n == 1)
+    write_admin_config(config := os.path.join(m.dir, "admin.conf"), m.mupdate_port)
+    m.tool = lambda *words, status=0: tools.roost(*words, "-C", config, status=status)
+    m.api = Api(f"127.0.0.1:{m.frontends[0].api}", basic("admin", PASSWORD))
+    wait_for(lambda: m.api.request("POST", "/users", {"name": "ann", "password": PASSWORD}).status == 201, "the cluster keeps accounts")
+    return hosts
+
+
+def lose_last_host(m, host):
+    """Returns the API's list of the queue."""
+    host.settle()
+    host.stop()
+    m.frontends[-1].kill(signal.SIGKILL)
+    return wait_for(lambda: (queue := m.api.get("/queue"))["hosts"][-1]["copies"] is not None and queue, "the copies are listed", 60, pause=1)
 
 
 def contents(host):

@@ -202,6 +202,19 @@ def test_cyrus_keys_are_documented():
     assert made.stdout == read("docs/reference/cyrus-keys.md"), "stale: docs/reference/generate-cyrus-keys > docs/reference/cyrus-keys.md"
 
 
+def test_the_list_of_problems_is_current():
+    made = subprocess.run([os.path.join(TOP, "docs/reference/generate-problems")], capture_output=True, text=True, check=True)
+    assert made.stdout == read("docs/reference/problems.md"), "stale: docs/reference/generate-problems > docs/reference/problems.md"
+
+
+def test_every_kind_of_problem_is_reported():
+    """The compiler checks the opposite direction."""
+    kinds = [kind for name in tracked("src/observe/health/problems") for kind in re.findall(r"(?m)^PROBLEM\((\w+),", read(name))]
+    judges = "".join(read(name) for name in tracked("src/observe/health") if name.endswith(".c"))
+    assert kinds
+    fail_on([f"no judge reports {kind}" for kind in set(kinds) - set(re.findall(r"\bPROBLEM_(\w+)", judges))])
+
+
 def test_configuration_keys_have_help_and_are_unique():
     text = config_table()
     keys = config_keys()

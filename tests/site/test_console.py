@@ -566,7 +566,8 @@ def test_a_problem_is_shown_with_its_cure(m, page):
     replica = m.replica("backendb")
     m.kill(replica)
     try:
-        page.wait_text(".verdict", f"{replica} down")
+        page.wait_text(".verdict h2", f"Member {replica} is down")
+        page.wait_text(".verdict", f"Users are served, and no mail is lost. backendb: {replica} down")
         page.wait_text("main", f"systemctl start roost-backend@{replica}")
         page.wait_text("[data-key=backendb]", f"{replica} Down")
         assert "Fail over" not in page.text("[data-key=backendb]")

@@ -6,6 +6,7 @@ import pytest
 from api import Api, basic
 from browser import Page, chromium
 from postfix_queue import PostfixQueue
+from queue_copies import KEYS, cluster, lose_last_host, start_hosts
 from roost import PASSWORD, Murder, wait_for
 
 MARKUP = "<img src=x onerror=alert(1)><b>"
@@ -61,3 +62,20 @@ def test_hold_release_trace_and_delete(m, queue, page):
     page.click("4YLq2M0cJbz6tWx")
     page.wait_text("tbody", "Postfix deferred it for pat@example.net: Connection timed out")
     page.look("trace-outgoing")
+
+
+def test_the_copies_of_a_lost_host_are_listed_without_actions():
+    with cluster(queue_takeover_s=300, **KEYS) as m, chromium() as driver:
+        one, two = start_hosts(m, 2)
+        own, copied, held = one.receive(), two.receive([f"{MARKUP}@example.net"]), two.receive()
+        two.move(held, "hold")
+        lose_last_host(m, two)
+        page = Page(driver, f"http://127.0.0.1:{m.frontends[0].api}/")
+        page.log_in("admin", PASSWORD)
+        page.click("Mail queue")
+        for words in "3 messages", "2 copies of its mail wait", "Sent in 4", "Held copy", MARKUP, copied:
+            page.wait_text("main", words)
+        assert "incomplete" not in page.text()
+        assert page.script("return visible('tbody button').map(nameOf)") == [f"{action} {own}" for action in ("Retry", "Hold", "Delete")]
+        page.look("queue-copies")
+        page.assert_clean()

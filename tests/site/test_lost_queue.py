@@ -1,6 +1,8 @@
 """The second of two hosts loses its power with mail in the real Postfix, returns, and hands its queue over. The tests build on each other."""
 import contextlib
+import email
 import json
+import re
 import smtplib
 
 import pytest
@@ -10,7 +12,7 @@ from internet import message, new_subject
 from roost import wait_for
 
 pytestmark = pytest.mark.skipif(bool(internet.obstacle()), reason=str(internet.obstacle()))
-SECOND = "second.example.org"
+SECOND, OPERATOR = "second.example.org", "operator@example.net"
 
 
 def set_for_members(site, line):
@@ -111,6 +113,47 @@ def test_another_host_sends_what_waited_and_the_returning_host_does_not(site):
     assert len(site.provider.mails(partly_sent)) == 1
     site.stored("fred", partly_sent)
     site.stored("bob", local)
+
+
+def alert(site, subject):
+    """The words of the operator's mail with exactly this subject."""
+    def find():
+        found = [email.message_from_bytes(mail.text) for mail in site.provider.mails(subject) if OPERATOR in mail.recipients]
+        return [mail for mail in found if mail["Subject"] == f"[example.org] {subject}"]
+    [mail] = wait_for(find, subject, 180, pause=1)
+    return " ".join(mail.get_payload(decode=True).decode().split())
+
+
+def test_the_operator_sees_the_copies_wait_and_learns_of_their_takeover(site):
+    second = site.hosts["second"]
+    site.sh(f"roost setup --alerts {OPERATOR}; roost config set alert_delay_s 20")
+    set_for_members(site, "queue_takeover_s: 300")
+    site.host.until("roost status --check", 180)
+    site.slow.server.is_down = True
+    subjects = [submit(site, ["pat@slow.example"]) for _ in range(7)]
+    wait_for(lambda: list(queued(second).values()) == ["deferred"] * 7, "the deferrals")
+    ids = sorted(queued(second))
+    second.cut_power()
+
+    def waiting():
+        return json.loads(site.sh("roost queue --to @slow.example --json 2>/dev/null || true"))["messages"]
+    listed = wait_for(waiting, "the copies are listed", 90, pause=1)
+    assert sorted((m["id"], m["host"], m["copy"], m["sender"], m["user"], m["recipients"][0]["address"]) for m in listed) == [
+        (queue_id, "front2", True, "fred@example.org", "fred", "pat@slow.example") for queue_id in ids]
+    assert "A copy cannot be changed" in site.host.fails(f"roost queue delete {ids[0]}")
+    text = alert(site, f"WARNING: Host {SECOND} is down")
+    assert text.startswith("Some users may be affected. No mail is lost. ") and re.search("[78] messages of its queue wait as copies", text), text
+
+    site.slow.server.is_down = False
+    site.sh("sed -i 's/^queue_takeover_s:.*/queue_takeover_s: 20/' /etc/roost/backend-*.conf; systemctl reload 'roost-backend@*'")
+    site.host.until("roost history | grep 'front1 has taken over [78] queued messages from front2'")  # a probe may have waited too
+    second.boot()
+    text = alert(site, f"ENDED: Host {SECOND} is back")
+    assert text.startswith("Users are served, and no mail is lost. ") and "messages from the queue of front2 have been taken over" in text and "is down" not in text, text
+    for subject in subjects:
+        site.slow.received("pat@slow.example", subject)
+    set_for_members(site, "queue_takeover_s: 20")
+    await_proof(site)
 
 
 def test_a_delivery_that_postfix_repeats_is_stored_once(site):

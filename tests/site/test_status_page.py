@@ -79,7 +79,8 @@ def test_all_is_well(m, browser):
 def test_one_host_is_dead(m, browser):
     dead, heir = m.pair("backendb")
     with frozen(dead):
-        wait_text(browser, "h1", f"backendb: {dead.name} down for")
+        wait_text(browser, "h1", f"Member {dead.name} is down")
+        wait_text(browser, ".verdict", f"Users are served, and no mail is lost. backendb: {dead.name} down for")
         wait_text(browser, ".card", f"{dead.name} stopped answering, {heir.name} took over")
         look(browser, "dead")
     wait_text(browser, "h1", "All is well")
@@ -87,8 +88,9 @@ def test_one_host_is_dead(m, browser):
 
 def test_users_are_locked_out(m, browser):
     m.certify(5)
-    wait_text(browser, "h1", "Users are locked out: the certificates of frontend1, frontend2 expired")
-    assert browser.title.startswith("Users are locked out")
+    wait_text(browser, ".verdict", "Users are locked out: the certificates of frontend1, frontend2 expired")
+    wait_text(browser, ".verdict", "Users are not served.")
+    assert browser.title.startswith("Invalid certificate")
     look(browser, "locked-out")
     m.certify(VALID_S)
     wait_text(browser, "h1", "All is well")

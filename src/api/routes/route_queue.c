@@ -25,8 +25,11 @@ static json_t *run_queue_route(struct api_call *call)
 	{ .name = "host", .help = "Only the queue of this frontend's host.", .as = "--host" }
 #define QUEUE_OUTCOME \
 	"count:integer complete:boolean " \
-	"hosts:[{name:string state:'answered'|'incomplete'|'failed'|'no_queue' count:integer reason:string|null}]"
-#define QUEUE_INCOMPLETE "`complete` is false if a host did not answer or finish."
+	"hosts:[{name:string state:'answered'|'incomplete'|'failed'|'no_queue' count:integer reason:string|null " \
+	"copies:integer|null takeover_in_s:integer|null}]"
+#define QUEUE_INCOMPLETE "`complete` is false if a host did not answer or finish. If it is down, `copies` is the " \
+	"number of matching copies of its mail, which another host takes over in `takeover_in_s` seconds. They are listed " \
+	"with `copy`, and cannot be changed until then."
 #define QUEUE_CHANGE(command_name) \
 	.scope = "cluster", \
 	.inputs = API_INPUTS( \
@@ -43,7 +46,8 @@ const struct api_route queue_routes[] = {
 		{ .name = "limit", .type = "integer", .help = "The number of messages, from 1 to 1000. The default is 100.",
 		  .as = "--limit", .max = 1000 }),
 	  .result = "{messages:[{id:string host:string state:'waiting'|'deferred'|'held' age_s:integer size:integer "
-	            "user:string|null sender:string recipient_count:integer recipients:[{address:string reason:string}]}] "
+	            "user:string|null sender:string recipient_count:integer recipients:[{address:string reason:string}] "
+	            "copy:boolean}] "
 	            QUEUE_OUTCOME "}",
 	  .command = "queue list", .handle = run_queue_route },
 	{ "POST", "/queue/retry", "retryQueuedMail", "Try to deliver queued mail now",

@@ -122,12 +122,18 @@ static void describe_frontend(json_t *frontend)
 static json_t *status_of_isolation(const char *reason)
 {
 	const char *headline = "This frontend reaches neither the directory nor a daemon's admin_listen";
+	const struct problem_kind *kind = problem_kind(PROBLEM_cut_off);
+	const struct problem_text title = problem_title(kind->name, "This frontend");
+	json_t *problem = json_pack("{s:s, s:s, s:s, s:s, s:o, s:s, s:s, s:s}", "kind", kind->name, "severity",
+	                            "critical", "subject", "", "title", title.text, "text",
+	                            json_sprintf("%s: %s", headline, reason), "advice",
+	                            "Run `roost status` on another host", "end_title",
+	                            problem_end_title(kind->name, "This frontend").text, "page",
+	                            problem_page(kind->name).text);
 
-	return json_pack("{s:{s:s, s:b}, s:[], s:[], s:{s:s, s:s, s:[{s:s, s:s, s:s, s:o, s:s}]}}", "directory",
-	                 "server", "", "up", false, "servers", "frontends", "health", "severity", "critical",
-	                 "headline", headline, "problems", "kind", "cut_off", "severity", "critical", "subject", "",
-	                 "text", json_sprintf("%s: %s", headline, reason), "advice",
-	                 "Run `roost status` on another host");
+	return json_pack("{s:{s:s, s:b}, s:[], s:[], s:{s:s, s:s, s:s, s:s, s:[o]}}", "directory", "server", "", "up",
+	                 false, "servers", "frontends", "health", "severity", "critical", "title", title.text, "effect",
+	                 problem_effect_sentence(kind->effects).text, "headline", headline, "problems", problem);
 }
 
 /* The command fails while the directory is down, but still prints what the other daemons know. */
@@ -305,6 +311,25 @@ static json_t *list_certificates(struct api_call *call)
 	" running:boolean|null frontend:string|null members:[{server:string name:string}] mupdate:boolean " \
 	"backups:boolean addresses:[string] error:string|null}"
 
+static json_t *show_problem_kind(struct api_call *call)
+{
+	const struct problem_kind *kind = problem_kind_named(json_get_text(call->input, "kind"));
+	json_t *severities;
+
+	if (kind->name[0] == '\0')
+		return api_fail(call, 404, "this release has no such kind of problem");
+	severities = json_array();
+	if ((kind->severities & AS_CRITICAL) != 0)
+		(void)json_array_append_new(severities, json_string("critical"));
+	if ((kind->severities & AS_WARNING) != 0)
+		(void)json_array_append_new(severities, json_string("warning"));
+	if ((kind->severities & AS_NOTICE) != 0)
+		(void)json_array_append_new(severities, json_string("notice"));
+	return json_pack("{s:s, s:s, s:o, s:s, s:s}", "kind", kind->name, "title",
+	                 problem_title(kind->name, strstr(kind->title, "{2}") != NULL ? "NAME/PART" : "NAME").text,
+	                 "severities", severities, "meaning", kind->meaning, "page", problem_page(kind->name).text);
+}
+
 /* clang-format off */
 const struct api_route status_routes[] = {
 	{ "GET", "/status", "getStatus", "Show the cluster's problems, servers and frontends",
@@ -312,11 +337,19 @@ const struct api_route status_routes[] = {
 	                 "`requests` counts the last minute, and its `served` only those that were served in time. "
 	                 "`hosts` is empty unless `roost setup --domain` manages several.",
 	  .scope = "cluster",
-	  .result = "{severity:" SEVERITY_TYPE " headline:string complete?:boolean time:time requests?:" REQUESTS_TYPE " "
-	            "problems:[{kind:string severity:" SEVERITY_TYPE " subject:string text:string advice:string}] "
+	  .result = "{severity:" SEVERITY_TYPE " title:string effect:string headline:string complete?:boolean "
+	            "time:time requests?:" REQUESTS_TYPE " "
+	            "problems:[{kind:string severity:" SEVERITY_TYPE " subject:string title:string text:string "
+	            "advice:string end_title:string page:string repeats?:boolean}] "
 	            "directory:{address:string up:boolean} hosts?:[" HOST_TYPE "] "
 	            "servers:[" SERVER_TYPE "] frontends:[" FRONTEND_TYPE "]}",
 	  .command = "status", .handle = read_status },
+	{ "GET", "/problems/{kind}", "getProblemKind", "Explain a kind of problem",
+	  .description = "`meaning` is in Markdown. Its links are relative to `page`, which is the place in the manual.",
+	  .scope = "cluster",
+	  .inputs = API_INPUTS({ .name = "kind", .help = "The `kind` of a problem in the status.", .flags = API_REQUIRED }),
+	  .result = "{kind:string title:string severities:['critical'|'warning'|'notice'] meaning:string page:string}",
+	  .handle = show_problem_kind },
 	{ "GET", "/servers", "listServers", "List the servers and their members",
 	  .scope = "cluster", .result = "{items:[" SERVER_TYPE "]}", .command = "status", .handle = list_servers },
 	{ "GET", "/servers/{server}", "getServer", "Show a server and its members",

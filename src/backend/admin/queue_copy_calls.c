@@ -31,6 +31,7 @@
 
 #define CONTACT_GAP_MS 30000      /* a longer pause between two calls interrupts a host's contact */
 #define REPLACED_SILENCE_MS 15000 /* of a queue whose frontend has another one now */
+#define MISSED_BEATS_MS 12000     /* after which a queue is reported as silent */
 #define MAX_KNOWN_OWNERS 4096
 
 struct owner_contact {
@@ -89,14 +90,34 @@ static bool note_contact(struct copy_call *cc)
 	return contact != NULL || call_fail(cc->call, "overQuota", "more than %d queues have called", MAX_KNOWN_OWNERS);
 }
 
-/* With the lock held. */
+/* With the lock held, like the next two. */
+static uint64_t silence_of(const struct copy_call *cc, struct bytes owner)
+{
+	const struct owner_contact *asker = map_get(&contacts.by_owner, cc->owner);
+	const struct owner_contact *other = map_get(&contacts.by_owner, owner);
+
+	return clock_mono_ms() - MAX(other != NULL ? other->last_ms : 0, asker->since_ms);
+}
+
+/* Whether a queue of FRONTEND has called in the last LIMIT_MS. */
+static bool has_frontend_called(struct bytes frontend, uint64_t limit_ms)
+{
+	MAP_EACH (it, &contacts.by_owner) {
+		const struct owner_contact *contact = it.value;
+
+		if (bytes_equal(frontend_of_owner(it.key), frontend) && clock_mono_ms() - contact->last_ms < limit_ms)
+			return true;
+	}
+	return false;
+}
+
 static enum owner_absence absence_of(const struct copy_call *cc, struct bytes owner)
 {
 	const struct owner_contact *asker = map_get(&contacts.by_owner, cc->owner);
 	const struct owner_contact *other = map_get(&contacts.by_owner, owner);
 	const uint64_t takeover_ms = config_number(cc->call->backend->cfg, "queue_takeover_s") * 1000;
 	const uint64_t now_ms = clock_mono_ms(), last_ms = other != NULL ? other->last_ms : 0;
-	const uint64_t silence_ms = now_ms - MAX(last_ms, asker->since_ms);
+	const uint64_t silence_ms = silence_of(cc, owner);
 
 	if (other == asker)
 		return OWNER_PRESENT;
@@ -235,6 +256,7 @@ static bool commit_copy_call(struct copy_call *cc, unsigned min_copies)
 		return false;
 	if (mail_task_run(&c->task, steps, cc->count > 0))
 		return call_respond(c, NULL, json_object());
+	call_note_cause(c, store_result_cause(step.answer.result));
 	if (step.answer.result == STORE_FEW_COPIES)
 		return call_fail(c, "serverUnavailable", "fewer than %u members of %s are in sync", min_copies,
 		                 c->backend->server);
@@ -262,6 +284,61 @@ static json_t *list_gone_owners(struct copy_call *cc)
 	return gone;
 }
 
+static size_t count_complete_copies(const struct copy_call *cc, struct bytes owner)
+{
+	struct view_attributes it;
+	struct attribute head;
+	size_t count = 0;
+
+	store_view_attributes(cc->view, 0, 0, user_for_owner(cc, HEADS_USER, owner), &it);
+	while (view_attributes_next(&it, &head))
+		count += head.value.n > 0;
+	view_attributes_end(&it);
+	return count;
+}
+
+/* Returns NULL if the queue is at work, or if it is empty and its frontend has another one now. */
+static json_t *describe_silent_owner(const struct copy_call *cc, const struct attribute *owner)
+{
+	const uint64_t takeover_ms = config_number(cc->call->backend->cfg, "queue_takeover_s") * 1000;
+	const uint64_t limit_ms = MIN(MISSED_BEATS_MS, takeover_ms / 2);
+	uint64_t silence_ms, left_ms;
+	bool is_replaced;
+	size_t count;
+
+	(void)pthread_mutex_lock(&contacts.lock);
+	silence_ms = silence_of(cc, owner->name);
+	is_replaced = has_frontend_called(frontend_of_owner(owner->name), limit_ms);
+	(void)pthread_mutex_unlock(&contacts.lock);
+	if (silence_ms < limit_ms)
+		return NULL;
+	count = count_complete_copies(cc, owner->name);
+	if (count == 0 && is_replaced)
+		return NULL;
+	left_ms = takeover_ms - MIN(takeover_ms, silence_ms);
+	return json_pack("{s:o s:b s:I s:I}", "owner", jmap_string(owner->name), "restored",
+	                 predates_restore(cc, owner->value), "count", (json_int_t)count, "takeover_in_s",
+	                 (json_int_t)howmany(left_ms, 1000));
+}
+
+/* It counts without the lock, which every call needs. */
+static json_t *list_silent_owners(const struct copy_call *cc)
+{
+	json_t *silent = json_array();
+	struct view_attributes it;
+	struct attribute owner;
+
+	store_view_attributes(cc->view, 0, 0, BYTES_LIT(QUEUE_OWNERS_USER), &it);
+	while (view_attributes_next(&it, &owner)) {
+		json_t *described = describe_silent_owner(cc, &owner);
+
+		if (described != NULL)
+			(void)json_array_append_new(silent, described);
+	}
+	view_attributes_end(&it);
+	return silent;
+}
+
 static bool has_restored_copies(const struct copy_call *cc)
 {
 	struct bytes record;
@@ -284,6 +361,8 @@ static bool serve_copies_beat(struct call *c)
 		                     has_copy_records(&cc, user_for_owner(&cc, TAKEN_USER, cc.owner)), "restored",
 		                     has_restored_copies(&cc), "gone", list_gone_owners(&cc));
 	(void)pthread_mutex_unlock(&contacts.lock);
+	if (response != NULL)
+		(void)json_object_set_new(response, "silent", list_silent_owners(&cc));
 	(void)call_keep(c, response);
 	return cc.view != NULL && close_copy_view(&cc) && call_respond(c, NULL, json_incref(response));
 }

@@ -1,5 +1,6 @@
 /* cmd_queue.c - `roost queue`: lists and changes the mail that waits in Postfix, on all hosts. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "alloc.h"
 #include "command.h"
@@ -68,7 +69,7 @@ static bool check_queue_deletion(const struct args *a, struct fault *why)
 
 struct message_at_host {
 	const json_t *message;
-	const char *host;
+	const struct queue_host *host;
 	size_t order;
 };
 
@@ -99,6 +100,15 @@ static const char *queue_line_text(struct arena *a, const json_t *object, const 
 	return text;
 }
 
+static void print_fate_of_copy(struct printer *out, const struct message_at_host *at, struct arena *a)
+{
+	const long long wait_s = (long long)at->host->takeover_in_s;
+	const bool is_held = strcmp(json_get_text(at->message, "state"), "held") == 0;
+	const char *when = wait_s > 0 ? arena_printf(a, "in %s", queue_age_text(a, wait_s)) : "as soon as it can";
+
+	printer_text(out, "    a copy, which another host %s %s\n", is_held ? "takes over" : "sends", when);
+}
+
 static void print_queued_message(struct printer *out, const struct message_at_host *at)
 {
 	const json_t *m = at->message, *recipients = json_object_get(m, "recipients");
@@ -107,11 +117,14 @@ static void print_queued_message(struct printer *out, const struct message_at_ho
 	const char *sender = queue_line_text(&a, m, "sender"), *user = queue_line_text(&a, m, "user");
 	char *list = json_dumps(recipients, JSON_COMPACT);
 
-	PRINTER_ROW(out, cell_str(json_get_text(m, "id")), cell_str(at->host), cell_str(json_get_text(m, "state")),
-	            cell_str(queue_age_text(&a, health_number(m, "age_s"))),
+	PRINTER_ROW(out, cell_str(json_get_text(m, "id")), cell_str(at->host->name),
+	            cell_str(json_get_text(m, "state")), cell_str(queue_age_text(&a, health_number(m, "age_s"))),
 	            cell_number((uint64_t)health_number(m, "age_s")), cell_number((uint64_t)health_number(m, "size")),
 	            cell_optional(bytes_of(user)), cell_str(sender[0] != '\0' ? sender : "<>"),
-	            cell_number((uint64_t)health_number(m, "recipient_count")), cell_json(list));
+	            cell_number((uint64_t)health_number(m, "recipient_count")), cell_json(list),
+	            cell_bool(at->host->is_lost));
+	if (at->host->is_lost)
+		print_fate_of_copy(out, at, &a);
 	for (size_t i = 0; i < json_array_size(recipients); i++) {
 		const char *reason = queue_line_text(&a, json_array_get(recipients, i), "reason");
 
@@ -138,6 +151,7 @@ static size_t print_queued_messages(struct printer *out, const struct queue_host
 		{ "sender", "SENDER", 0, false },
 		{ .key = "recipient_count" },
 		{ .key = "recipients" },
+		{ .key = "copy" },
 		{ 0 },
 	};
 	struct message_at_host *all = must_calloc(hosts->count * limit + 1, sizeof(*all));
@@ -145,7 +159,7 @@ static size_t print_queued_messages(struct printer *out, const struct queue_host
 
 	for (const struct queue_host *h = hosts->at; h < hosts->at + hosts->count; h++) {
 		for (size_t i = 0; i < json_array_size(h->messages) && i < limit; i++, count++)
-			all[count] = (struct message_at_host){ json_array_get(h->messages, i), h->node->name, count };
+			all[count] = (struct message_at_host){ json_array_get(h->messages, i), h, count };
 	}
 	qsort(all, count, sizeof(*all), compare_queue_ages);
 	count = count < limit ? count : limit;
@@ -158,9 +172,13 @@ static size_t print_queued_messages(struct printer *out, const struct queue_host
 
 static void print_queue_hosts(struct printer *out, const struct queue_hosts *hosts)
 {
-	static const struct table_column columns[] = {
-		{ .key = "name" }, { .key = "state" }, { .key = "count" }, { .key = "reason" }, { 0 }
-	};
+	static const struct table_column columns[] = { { .key = "name" },
+		                                       { .key = "state" },
+		                                       { .key = "count" },
+		                                       { .key = "reason" },
+		                                       { .key = "copies" },
+		                                       { .key = "takeover_in_s" },
+		                                       { 0 } };
 	static const char *const states[] = { [QUEUE_HOST_ANSWERED] = "answered",
 		                              [QUEUE_HOST_INCOMPLETE] = "incomplete",
 		                              [QUEUE_HOST_FAILED] = "failed",
@@ -170,10 +188,12 @@ static void print_queue_hosts(struct printer *out, const struct queue_hosts *hos
 	for (const struct queue_host *h = hosts->at; h < hosts->at + hosts->count; h++) {
 		const bool has_reason = h->state == QUEUE_HOST_INCOMPLETE || h->state == QUEUE_HOST_FAILED;
 
-		PRINTER_ROW(out, cell_str(h->node->name), cell_str(states[h->state]), cell_number(h->count),
-		            cell_str(has_reason ? h->why.what : NULL));
+		PRINTER_ROW(out, cell_str(h->name), cell_str(states[h->state]), cell_number(h->count),
+		            cell_str(has_reason ? h->why.what : NULL),
+		            h->is_lost ? cell_number(h->copies) : cell_str(NULL),
+		            h->is_lost ? cell_number(h->takeover_in_s) : cell_str(NULL));
 		if (h->state == QUEUE_HOST_ABSENT)
-			printer_text(out, "%s has no queue_socket, so its MTA is not included.\n", h->node->name);
+			printer_text(out, "%s has no queue_socket, so its MTA is not included.\n", h->name);
 	}
 }
 
@@ -268,6 +288,8 @@ const struct cli_command roost_queue = {
 	.summary = "List, retry, hold and delete the mail that waits in Postfix",
 	.description = "Works on the queues of all frontends' hosts. Without a subcommand, it lists them. A message must "
 	               "match all filters.\n\n"
+	               "For a host that is down, it lists the copies that wait for another host. They can be changed only "
+	               "after the takeover.\n\n"
 	               "The exit status is 3 if a host did not answer or finish. The other hosts have then done their part.",
 	.example = "roost queue",
 	.manual = "troubleshooting.md reference/mta.md",

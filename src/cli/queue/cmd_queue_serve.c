@@ -79,7 +79,12 @@ static bool run_queue_request(const struct postfix_queue *q, const struct queue_
 		return queue_stream_status(q, fd, why);
 	if (r->action == QUEUE_LOG)
 		return queue_stream_log(q, r->cursor, fd, why);
-	ok = (r->action == QUEUE_LIST ? queue_list : queue_change)(q, r, &response, why);
+	if (r->action == QUEUE_LIST)
+		ok = queue_list(q, r, &response, why);
+	else if (r->action == QUEUE_COPIES)
+		ok = queue_list_copies(q, r, &response, why);
+	else
+		ok = queue_change(q, r, &response, why);
 	buffer_add_u8(&response, '\n');
 	if (ok)
 		(void)queue_write(fd, buffer_bytes(&response));

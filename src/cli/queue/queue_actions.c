@@ -73,18 +73,37 @@ static bool action_applies(enum queue_action action, enum queued_state state)
 	return state != QUEUED_HELD || (action != QUEUE_HOLD && action != QUEUE_RETRY);
 }
 
+bool queue_listing_wants(const struct queue_selection *s, const char *id, enum queued_state state)
+{
+	const struct queue_request *r = s->request;
+
+	if (!action_applies(r->action, state))
+		return false;
+	if (r->ids.n > 0 && map_get(&s->wanted, bytes_of(id)) == NULL)
+		return false;
+	if (r->state.n > 0 && !bytes_equal_str(r->state, queued_states[state]))
+		return false;
+	return map_get(&s->matched, bytes_of(id)) == NULL;
+}
+
+static bool select_envelope(struct queue_selection *s, const char *id, const struct postfix_envelope *e)
+{
+	if (!envelope_matches(s->request, e))
+		return false;
+	(void)map_put(&s->matched, bytes_of(id), s);
+	return true;
+}
+
 /* Whether FILE matches, and was not seen before. If so, its envelope is in A. */
 static bool select_queued_file(struct queue_selection *s, const struct queued_file *file, struct arena *a,
                                struct postfix_envelope *envelope_r)
 {
-	const struct queue_request *r = s->request;
-	const struct bytes id = bytes_of(file->id);
-
 	s->is_cut = s->is_cut || clock_mono_ms() > s->deadline_ms;
-	return action_applies(r->action, file->state) && (r->ids.n == 0 || map_get(&s->wanted, id) != NULL) &&
-	       (r->state.n == 0 || bytes_equal_str(r->state, queued_states[file->state])) &&
-	       map_get(&s->matched, id) == NULL && queued_file_read(file, a, envelope_r) &&
-	       envelope_matches(r, envelope_r) && map_put(&s->matched, id, s) == NULL;
+	if (!queue_listing_wants(s, file->id, file->state))
+		return false;
+	if (!queued_file_read(file, a, envelope_r))
+		return false;
+	return select_envelope(s, file->id, envelope_r);
 }
 
 static void begin_queue_selection(struct queue_selection *s, const struct postfix_queue *q,
@@ -101,21 +120,18 @@ static void end_queue_selection(struct queue_selection *s, struct buffer *to)
 {
 	json_key_u64(to, "matched", s->matched.n);
 	json_key_bool(to, "complete", !s->is_cut);
-	buffer_add_u8(to, '}');
 	map_fini(&s->wanted);
 	map_fini(&s->matched);
 }
 
 /* ---- lists ---- */
 
-static void describe_queued_file(const struct queue_selection *s, const struct queued_file *file,
-                                 const struct postfix_envelope *e, struct arena *a, struct buffer *to)
+static void describe_message(const char *id, enum queued_state state, const struct postfix_envelope *e,
+                             struct bytes deferrals, struct buffer *to)
 {
-	const struct bytes deferrals = queue_read_deferrals(s->queue, file->id, a);
-
 	buffer_add_u8(to, '{');
-	json_key_string(to, "id", bytes_of(file->id));
-	json_key_string(to, "state", bytes_of(queued_states[file->state]));
+	json_key_string(to, "id", bytes_of(id));
+	json_key_string(to, "state", bytes_of(queued_states[state]));
 	json_key_u64(to, "age_s", queued_age_s(e));
 	json_key_u64(to, "size", e->size);
 	json_key_string(to, "sender", bytes_sub(e->sender, 0, MAX_LISTED_TEXT));
@@ -153,43 +169,102 @@ static void keep_oldest_messages(struct queue_selection *s, size_t count)
 	}
 }
 
+static void add_listed_message(struct queue_selection *s, const char *id, enum queued_state state,
+                               const struct postfix_envelope *e)
+{
+	struct arena a = { 0 };
+	struct listed_message *m;
+
+	if (e->arrival_s >= s->newest_s)
+		return;
+	m = &s->listed[s->listed_count++];
+	*m = (struct listed_message){ .arrival_s = e->arrival_s, .id = must_strdup(id) };
+	describe_message(id, state, e, s->queue != NULL ? queue_read_deferrals(s->queue, id, &a) : BYTES_NONE,
+	                 &m->json);
+	if (s->listed_count > 2 * s->request->limit)
+		keep_oldest_messages(s, s->request->limit);
+	arena_fini(&a);
+}
+
+struct queue_selection *queue_listing_begin(const struct queue_request *r)
+{
+	struct queue_selection *s = must_alloc(sizeof(*s));
+
+	begin_queue_selection(s, NULL, r, LIST_SCAN_MS);
+	s->listed = must_calloc(2 * r->limit + 1, sizeof(*s->listed));
+	return s;
+}
+
+void queue_listing_add(struct queue_selection *s, const char *id, enum queued_state state,
+                       const struct postfix_envelope *e)
+{
+	if (select_envelope(s, id, e))
+		add_listed_message(s, id, state, e);
+}
+
+void queue_listing_end(struct queue_selection *s, bool is_complete, struct buffer *to)
+{
+	keep_oldest_messages(s, s->request->limit);
+	json_key(to, "messages");
+	buffer_add_u8(to, '[');
+	for (size_t i = 0; i < s->listed_count && to->n < QUEUE_MAX_RESPONSE / 2; i++) {
+		json_sep(to);
+		buffer_add(to, buffer_bytes(&s->listed[i].json));
+	}
+	buffer_add_u8(to, ']');
+	keep_oldest_messages(s, 0);
+	free(s->listed);
+	s->is_cut = !is_complete;
+	end_queue_selection(s, to);
+	free(s);
+}
+
 static bool list_queued_file(void *arg, const struct queued_file *file)
 {
 	struct queue_selection *s = arg;
 	struct postfix_envelope e;
 	struct arena a = { 0 };
 
-	if (select_queued_file(s, file, &a, &e) && e.arrival_s < s->newest_s) {
-		struct listed_message *m = &s->listed[s->listed_count++];
-
-		*m = (struct listed_message){ .arrival_s = e.arrival_s, .id = must_strdup(file->id) };
-		describe_queued_file(s, file, &e, &a, &m->json);
-		if (s->listed_count > 2 * s->request->limit)
-			keep_oldest_messages(s, s->request->limit);
-	}
+	if (select_queued_file(s, file, &a, &e))
+		add_listed_message(s, file->id, file->state, &e);
 	arena_fini(&a);
 	return !s->is_cut;
 }
 
 bool queue_list(const struct postfix_queue *q, const struct queue_request *r, struct buffer *to, struct fault *why)
 {
-	struct queue_selection s;
+	struct queue_selection *s = queue_listing_begin(r);
 	bool ok;
 
-	begin_queue_selection(&s, q, r, LIST_SCAN_MS);
-	s.listed = must_calloc(2 * r->limit + 1, sizeof(*s.listed));
-	ok = queue_drop_privileges(q, false, why) && queue_scan(q, list_queued_file, &s, why);
-	keep_oldest_messages(&s, r->limit);
-	buffer_add_str(to, "{\"messages\":[");
-	for (size_t i = 0; i < s.listed_count && to->n < QUEUE_MAX_RESPONSE / 2; i++) {
-		json_sep(to);
-		buffer_add(to, buffer_bytes(&s.listed[i].json));
-	}
-	buffer_add_u8(to, ']');
-	keep_oldest_messages(&s, 0);
-	free(s.listed);
-	end_queue_selection(&s, to);
+	s->queue = q;
+	ok = queue_drop_privileges(q, false, why) && queue_scan(q, list_queued_file, s, why);
+	buffer_add_u8(to, '{');
+	queue_listing_end(s, !s->is_cut, to);
+	buffer_add_u8(to, '}');
 	return ok;
+}
+
+/* A service of release 0.5.0 closes the connection without an answer. */
+bool queue_list_copies(const struct postfix_queue *q, const struct queue_request *r, struct buffer *to,
+                       struct fault *why)
+{
+	struct buffer text = { 0 };
+	int fd;
+
+	if (!queue_drop_privileges(q, false, why))
+		return false;
+	queue_request_write(&text, r);
+	buffer_add_u8(&text, '\0');
+	fd = queue_ask_copy_service(q, (const char *)text.p);
+	buffer_fini(&text);
+	if (fd < 0)
+		return fault_set(why, FAULT_OPERATOR, "roost-copies does not run");
+	(void)queue_read(fd, QUEUE_MAX_RESPONSE, to);
+	file_close(&fd);
+	if (!bytes_ends(buffer_bytes(to), BYTES_LIT("}\n")))
+		return fault_set(why, FAULT_TRANSIENT, "roost-copies did not list the copies");
+	to->n--;
+	return true;
 }
 
 /* ---- changes ---- */
@@ -312,5 +387,6 @@ bool queue_change(const struct postfix_queue *q, const struct queue_request *r, 
 	json_key_u64(to, "changed", s.changed);
 	json_key_u64(to, "unchanged", s.unchanged);
 	end_queue_selection(&s, to);
+	buffer_add_u8(to, '}');
 	return ok;
 }

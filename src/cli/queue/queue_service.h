@@ -68,6 +68,18 @@ uint64_t queued_age_s(const struct postfix_envelope *e);
 
 bool queue_list(const struct postfix_queue *q, const struct queue_request *r, struct buffer *to, struct fault *why);
 bool queue_change(const struct postfix_queue *q, const struct queue_request *r, struct buffer *to, struct fault *why);
+/* Pass the request R for QUEUE_COPIES to `roost queue serve-copies`. */
+bool queue_list_copies(const struct postfix_queue *q, const struct queue_request *r, struct buffer *to,
+                       struct fault *why);
+
+/* A list of messages that are not in this host's queue. It borrows R. */
+struct queue_selection *queue_listing_begin(const struct queue_request *r);
+/* Whether the message may match, so that its envelope is worth reading. */
+bool queue_listing_wants(const struct queue_selection *s, const char *id, enum queued_state state);
+void queue_listing_add(struct queue_selection *s, const char *id, enum queued_state state,
+                       const struct postfix_envelope *e);
+/* Append "messages", "matched" and "complete" to a JSON object, and free S. The messages end when TO is long. */
+void queue_listing_end(struct queue_selection *s, bool is_complete, struct buffer *to);
 
 /* ---- queue_streams.c: each writes lines of JSON to FD until the frontend disconnects, or fails with WHY ---- */
 

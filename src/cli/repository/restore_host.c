@@ -1,4 +1,5 @@
 /* restore_host.c - restores members from a repository, and with --cluster first their host's files. */
+#include <libgen.h>
 #include <string.h>
 
 #include "archive_relabel.h"
@@ -6,8 +7,10 @@
 #include "chosen_partitions.h"
 #include "cluster_backup.h"
 #include "config_places.h"
+#include "file.h"
 #include "host_files.h"
 #include "restored_mail.h"
+#include "restored_secrets.h"
 #include "storage_guard.h"
 #include "store_tool.h"
 #include "utc.h"
@@ -166,6 +169,18 @@ static bool restore_daemon(const struct args *a, struct repository *r, const str
 	return ok;
 }
 
+/* PATH is a daemon's configuration. */
+static bool mark_old_secrets(struct repository *r, const struct host_restore *h, const char *path, struct fault *why)
+{
+	const char *dir = dirname(arena_str(&r->arena, bytes_of(path)));
+
+	if (!h->has_replaced_secrets || h->drill != NULL)
+		return true;
+	return file_replace(arena_printf(&r->arena, "%s/" RESTORED_SECRETS_FILE, dir),
+	                    BYTES_LIT("While this file exists, `roost status` reports old_secrets_restored.\n"), 0644,
+	                    why);
+}
+
 bool cluster_restore_host(const struct args *a, const struct config *c, struct fault *why)
 {
 	struct host_restore h = { .host = args_text(a, "--host"),
@@ -182,7 +197,7 @@ bool cluster_restore_host(const struct args *a, const struct config *c, struct f
 	                host_files_restore(&r, &h, why);
 
 	json_object_foreach (ok ? h.daemons : NULL, path, name) {
-		if (restore_daemon(a, &r, &chosen, path, why)) {
+		if (mark_old_secrets(&r, &h, path, why) && restore_daemon(a, &r, &chosen, path, why)) {
 			(void)printf("%s can be started\n", json_string_value(name));
 		} else {
 			(void)printf("%s: FAILED: %s\n", json_string_value(name), why->what);

@@ -115,6 +115,17 @@ static bool add_server_records(void *servers, struct registry_txn *t, struct fau
 	return true;
 }
 
+static json_t *address_holders_json(const struct health *h)
+{
+	json_t *holders = json_array();
+
+	HEALTH_EACH (f, h->frontends, h->frontend_count) {
+		if (health_address_holder(f) != NULL)
+			(void)json_array_append_new(holders, json_string(health_address_holder(f)));
+	}
+	return holders;
+}
+
 static json_t *collect_status(const struct config *config, const struct health *h, bool has_directory)
 {
 	json_t *servers = json_array(), *fronts = json_array();
@@ -134,11 +145,12 @@ static json_t *collect_status(const struct config *config, const struct health *
 
 		(void)json_array_append_new(fronts, with_details(one, f));
 	}
-	return json_pack("{s:{s:s%, s:i, s:b}, s:o, s:o, s:o, s:o, s:o}", "directory", "server",
+	return json_pack("{s:{s:s%, s:i, s:b}, s:o, s:o, s:o, s:o, s:o, s:b, s:o}", "directory", "server",
 	                 host.n > 0 ? (const char *)host.p : "", host.n, "port",
 	                 (int)config_number(config, "mupdate_port"), "up", has_directory, "hosts", health_hosts_json(h),
-	                 "servers", servers, "frontends", fronts, "requests", requests_json(h, NULL), "health",
-	                 health_report_json(h));
+	                 "servers", servers, "frontends", fronts, "requests", requests_json(h, NULL),
+	                 "service_address_on", address_holders_json(h), "backends_restricted",
+	                 health_restricts_backends(h), "health", health_report_json(h));
 }
 
 static struct cell text_cell(const json_t *j, const char *key)
@@ -465,7 +477,7 @@ static void print_host_table(struct health *h, const json_t *hosts, struct print
 static void print_all(struct health *h, const json_t *all, struct printer *out)
 {
 	const json_t *directory = json_object_get(all, "directory");
-	const char *served = health_served_text(h, NULL);
+	const char *served = health_served_text(h, NULL), *address = health_address_text(h);
 
 	(void)printf("mupdate server %s, port %" JSON_INTEGER_FORMAT "\n\n", json_get_text(directory, "server"),
 	             (json_int_t)json_get_number(directory, "port"));
@@ -478,8 +490,14 @@ static void print_all(struct health *h, const json_t *all, struct printer *out)
 	(void)putchar('\n');
 	print_frontend_table(json_object_get(all, "frontends"), out);
 	status_print_paths(h);
+	if (address[0] != '\0' || health_restricts_backends(h) || served[0] != '\0')
+		(void)putchar('\n');
+	if (address[0] != '\0')
+		(void)puts(address);
+	if (health_restricts_backends(h))
+		(void)puts("The backends are restricted (restrict_backends is in force)");
 	if (served[0] != '\0')
-		(void)printf("\n%s\n", served);
+		(void)puts(served);
 }
 
 static bool affects_users(const struct health *h)

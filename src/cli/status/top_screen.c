@@ -42,7 +42,7 @@ static void draw_problems(const struct health *h, const struct top_style *style,
 
 		set_colour(style, p->severity, to);
 		start = to->n;
-		health_report_problem(p, style->columns, to);
+		health_report_in_list(p, style->columns, to);
 		escape_from(style, start, to);
 		set_colour(style, HEALTH_OK, to);
 	}

@@ -14,6 +14,10 @@
 #define ADMIN_TRACE_TUNNEL "trace.roost.invalid:443"
 #define ADMIN_TRACE_CHALLENGE "Basic realm=\"Roost trace\""
 
+/* Parameters of /healthz that call `begin_trial`. */
+#define ADMIN_TRIAL "trial"
+#define ADMIN_THOROUGH_TRIAL "thorough_trial"
+
 /* What is the same for all roles. */
 struct admin_daemon {
 	/* Append the murder's daemons, as health.h wants them. */
@@ -34,6 +38,8 @@ struct admin_source {
 	void (*metrics)(void *arg, struct buffer *to);
 	/* Somebody judges the murder: begin to renew facts that take time. NULL: there are none. */
 	void (*probe)(void *arg);
+	/* Begin to check whether this host accepts mail. NULL: the daemon has no such check. */
+	void (*begin_trial)(void *arg, bool is_thorough);
 	void *arg;
 	struct admin_daemon daemon;
 };

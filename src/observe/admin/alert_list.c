@@ -72,15 +72,37 @@ bool alert_view_is_blind(const struct health *h)
 	return true;
 }
 
-/* A daemon that is down reports no problems. Their subject is its name, which may be followed by a slash and a part. */
+/* The subject is the daemon's name, which may be followed by a slash and a part. */
+const struct health_daemon *alert_daemon(const struct alert *a, struct health *h)
+{
+	const struct bytes subject = bytes_of(health_say(h, "%s/", a->subject));
+
+	HEALTH_EACH (d, h->daemons, h->daemon_count) {
+		if (bytes_starts(subject, bytes_of(health_say(h, "%s/", health_name(h, d)))))
+			return d;
+	}
+	return NULL;
+}
+
+bool alert_is_found_itself(const struct alert *a)
+{
+	struct alert named;
+
+	if (a->found == NULL)
+		return false;
+	named = alert_named(a->found->kind, a->found->subject);
+	return strcmp(named.kind, a->kind) == 0 && strcmp(named.subject, a->subject) == 0;
+}
+
+/* A daemon that is down reports no problems, and a host that is silent or applies a change replaces some. */
 static bool was_alert_checked(const struct alert *a, struct health *h)
 {
-	HEALTH_EACH (d, h->daemons, h->daemon_count) {
-		if (d->life != HEALTH_UP && !d->is_cyrus &&
-		    bytes_starts(bytes_of(health_say(h, "%s/", a->subject)),
-		                 bytes_of(health_say(h, "%s/", health_name(h, d)))))
-			return false;
-	}
+	const struct health_daemon *d = alert_daemon(a, h);
+
+	if (d != NULL && d->life != HEALTH_UP && !d->is_cyrus)
+		return false;
+	if (d != NULL && d->host != NULL && d->host->symptoms != NULL)
+		return false;
 	return !alert_view_is_blind(h) && !health_outage_is_unchecked(h, a->host);
 }
 
@@ -89,13 +111,24 @@ static unsigned rounds_to_end(const struct alert *a)
 	return ROUNDS_TO_END << (a->announced != HEALTH_OK ? a->relapses : 0);
 }
 
+/* A host may be recovering when its loss is announced. The text must then still be that of the loss. */
+static void describe_alert(struct alert *a, struct health *h)
+{
+	if (!alert_is_found_itself(a))
+		return;
+	SET_ALERT_TEXT(a->text, a->found->text);
+	a->is_of_daemon = alert_daemon(a, h) != NULL;
+}
+
 /* The counts stop at their limits, so a lasting problem changes nothing. */
-static void count_presence(struct alert *a, int64_t now_s)
+static void count_presence(struct alert *a, struct health *h, int64_t now_s)
 {
 	if (a->seen == ROUNDS_TO_BEGIN && a->missed == 0)
 		return;
 	if (a->seen == 0 && a->unsent == 0)
 		a->since_s = now_s;
+	if (a->announced == HEALTH_OK)
+		describe_alert(a, h);
 	a->seen = MIN(a->seen + 1, ROUNDS_TO_BEGIN);
 	a->missed = 0;
 	raise_version(&a->version, now_s);
@@ -112,23 +145,21 @@ static void count_absence(struct alert *a, int64_t now_s)
 	raise_version(&a->version, now_s);
 }
 
-/* P is the problem in this round, or NULL. */
-static bool is_alert_due(const struct alert *a, const struct health_problem *p, unsigned rounds)
+static bool is_alert_due(const struct alert *a, unsigned rounds)
 {
-	if (p == NULL)
+	if (a->found == NULL)
 		return a->announced != HEALTH_OK && a->missed >= rounds_to_end(a);
-	return p->severity > a->announced && a->seen >= rounds;
+	return a->found->severity > a->announced && a->seen >= rounds;
 }
 
-static void announce_alert(struct alert *a, const struct health_problem *p, int64_t now_s, unsigned recipients)
+static void announce_alert(struct alert *a, struct health *h, int64_t now_s, unsigned recipients)
 {
 	if (a->announced == HEALTH_OK)
 		a->relapses = now_s - a->announced_s < RELAPSE_WITHIN_S ? MIN(a->relapses + 1, MAX_RELAPSES) : 0;
-	if (p != NULL)
-		SET_ALERT_TEXT(a->text, p->text);
-	else
+	describe_alert(a, h);
+	if (a->found == NULL)
 		a->seen = 0;
-	a->announced = p != NULL ? p->severity : HEALTH_OK;
+	a->announced = a->found != NULL ? a->found->severity : HEALTH_OK;
 	a->announced_s = now_s;
 	a->unsent = recipients;
 	a->is_news = true;
@@ -155,29 +186,30 @@ static struct alert *alert_for_problem(struct alert_list *l, struct health *h, c
 
 void alert_list_observe(struct alert_list *l, struct health *h, int64_t now_s, int64_t delay_s, unsigned recipients)
 {
-	const struct health_problem *present[MAX_ALERTS] = { 0 };
 	bool is_due = false, is_too_soon = false;
 
+	for (size_t i = 0; i < l->count; i++)
+		l->at[i].found = NULL;
 	HEALTH_EACH (p, h->problems, h->problem_count) {
-		const struct alert *a = p->severity >= HEALTH_WARNING ? alert_for_problem(l, h, p) : NULL;
+		struct alert *a = p->severity >= HEALTH_WARNING ? alert_for_problem(l, h, p) : NULL;
 
-		if (a != NULL && present[a - l->at] == NULL)
-			present[a - l->at] = p;
+		if (a != NULL && a->found == NULL)
+			a->found = p;
 	}
 	for (size_t i = 0; i < l->count; i++) {
 		struct alert *a = &l->at[i];
 
 		a->is_news = false;
-		if (present[i] != NULL)
-			count_presence(a, now_s);
+		if (a->found != NULL)
+			count_presence(a, h, now_s);
 		else if (a->seen > 0 && was_alert_checked(a, h))
 			count_absence(a, now_s);
-		is_due = is_due || is_alert_due(a, present[i], ROUNDS_TO_BEGIN);
+		is_due = is_due || is_alert_due(a, ROUNDS_TO_BEGIN);
 		is_too_soon = is_too_soon || llabs(now_s - a->announced_s) < delay_s;
 	}
 	for (size_t i = 0; is_due && !is_too_soon && i < l->count; i++) {
-		if (is_alert_due(&l->at[i], present[i], ROUNDS_TO_JOIN))
-			announce_alert(&l->at[i], present[i], now_s, recipients);
+		if (is_alert_due(&l->at[i], ROUNDS_TO_JOIN))
+			announce_alert(&l->at[i], h, now_s, recipients);
 	}
 }
 
@@ -220,6 +252,8 @@ void alert_list_json(const struct alert_list *l, struct buffer *to)
 		json_key_u64(to, "announced_at", (uint64_t)a->announced_s);
 		if (a->host != 0)
 			json_key_u64(to, "host", (uint64_t)a->host);
+		if (a->is_of_daemon)
+			json_key_bool(to, "daemon", true);
 		json_key_u64(to, "news_version", (uint64_t)a->news_version);
 		json_key_u64(to, "version", (uint64_t)a->version);
 		buffer_add_u8(to, '}');
@@ -241,6 +275,7 @@ static struct alert read_alert(const json_t *j)
 	a.unsent = (unsigned)health_number(j, "unsent");
 	a.announced_s = health_number(j, "announced_at");
 	a.host = health_number(j, "host");
+	a.is_of_daemon = json_get_flag(j, "daemon");
 	a.news_version = health_number(j, "news_version");
 	a.version = health_number(j, "version");
 	return a;

@@ -14,7 +14,8 @@
 
 /* Times are seconds since 1970. The texts are truncated, and have no control characters. */
 struct alert {
-	char kind[64], subject[200], text[400];
+	char kind[64], subject[200];
+	char text[400];                 /* of this kind and subject, up to the announcement */
 	int64_t since_s, until_s;       /* when the problem was first seen, and first missed */
 	enum health_severity announced; /* HEALTH_OK: not yet, or its end has been announced */
 	unsigned seen;                  /* rounds that had the problem; 0: it is over */
@@ -22,10 +23,14 @@ struct alert {
 	unsigned relapses;              /* each within a day of the previous end */
 	unsigned unsent;                /* one bit for each address of alert_to that lacks the last announcement */
 	int64_t announced_s;
-	int64_t host; /* the id of the host whose outage this is, or 0 */
+	int64_t host;      /* the id of the host whose outage this is, or 0 */
+	bool is_of_daemon; /* the subject named a daemon; release 0.5.0 does not keep this */
 	/* These only rise. Of two copies, that with the later announcement or mail wins, and then the later change. */
 	int64_t news_version, version;
-	bool is_news; /* the last round has announced it; not stored */
+
+	/* Of the last round, and not stored. */
+	bool is_news;                       /* it has made the announcement */
+	const struct health_problem *found; /* borrowed from its judgement; NULL: the problem was absent */
 };
 
 struct alert_list {
@@ -39,6 +44,10 @@ void alert_list_observe(struct alert_list *l, struct health *h, int64_t now_s, i
 /* The bits of the recipients that lack an announcement. */
 unsigned alert_list_unsent(const struct alert_list *l);
 void alert_list_mark_sent(struct alert_list *l, unsigned recipients, int64_t now_s);
+/* The daemon that A's subject names, or NULL. */
+const struct health_daemon *alert_daemon(const struct alert *a, struct health *h);
+/* Whether A's problem itself was found, rather than a later stage of its host's outage. */
+bool alert_is_found_itself(const struct alert *a);
 /* Whether H was made without contact with any other daemon, so that the absence of a problem proves nothing. */
 bool alert_view_is_blind(const struct health *h);
 

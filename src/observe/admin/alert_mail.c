@@ -1,19 +1,19 @@
-/* alert_mail.c - the text of an alert, and its SMTP transaction. Each recipient gets a separate message, so that a
+/* alert_mail.c - the header of an alert, and its SMTP transaction. Each recipient gets a separate message, so that a
  * refused address delays no other. */
 #include "alert_mail.h"
 
 #include <string.h>
 
 #include "alert_bounces.h"
+#include "alert_text.h"
 #include "clock.h"
-#include "health_report.h"
-#include "health_words.h"
+#include "event_history.h"
 #include "mime_encode.h"
+#include "registry.h"
 #include "smtp_client.h"
 #include "utc.h"
 
 #define MAX_ALERT_SUBJECT 200
-#define ALERT_COLUMNS 76
 
 bool alert_mail_is_address(struct bytes text)
 {
@@ -44,8 +44,10 @@ bool alert_mail_check_config(const struct config *c, struct fault *why)
 }
 
 static void write_alert_message(struct buffer *text, struct arena *a, struct bytes from, struct bytes to,
-                                const char *id, const char *headline, struct bytes body)
+                                const char *id, const struct alert_text *alert)
 {
+	const char *headline = alert->subject;
+	struct bytes body = buffer_bytes(&alert->body);
 	const struct bytes domain = bytes_from(from, bytes_find(from, '@') + 1);
 	const struct bytes subject = mime_cut(bytes_of(arena_printf(a, "[%.*s] %s", BYTES_FMT(domain), headline)),
 	                                      MAX_ALERT_SUBJECT);
@@ -59,6 +61,8 @@ static void write_alert_message(struct buffer *text, struct arena *a, struct byt
 		buffer_addf(text, " %.*s", BYTES_FMT(subject));
 	else
 		mime_encode_words(text, subject, "\r\n");
+	if (alert->kinds[0] != '\0')
+		buffer_addf(text, "\r\nRoost-Problems: %s", alert->kinds);
 	buffer_add_str(
 		text, "\r\nAuto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n"
 		      "Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\n");
@@ -68,7 +72,7 @@ static void write_alert_message(struct buffer *text, struct arena *a, struct byt
 	}
 }
 
-static bool submit_alert(const struct alert_envelope *e, const char *headline, struct bytes body, struct fault *why)
+static bool submit_alert(const struct alert_envelope *e, const struct alert_text *alert, struct fault *why)
 {
 	struct arena a = { 0 };
 	struct smtp_client s = { .config = e->config, .arena = &a, .is_cancelled = e->is_cancelled };
@@ -78,8 +82,7 @@ static bool submit_alert(const struct alert_envelope *e, const char *headline, s
 
 	if (!config_word(e->config, "alert_to", 0, &from) || !config_word(e->config, "alert_to", e->recipient, &to))
 		return fault_set(why, FAULT_TRANSIENT, "alert_to has just been changed");
-	write_alert_message(&text, &a, from, to, alert_message_id(e->config, e->recipient, e->is_test, &a), headline,
-	                    body);
+	write_alert_message(&text, &a, from, to, alert_message_id(e->config, e->recipient, e->is_test, &a), alert);
 	ok = (smtp_client_open(&s, ALERT_MAIL_TIMEOUT_MS) &&
 	      smtp_client_command(&s, arena_printf(&a, "MAIL FROM:<%.*s>\r\n", BYTES_FMT(from)), 2) &&
 	      smtp_client_command(&s, arena_printf(&a, "RCPT TO:<%.*s>\r\n", BYTES_FMT(to)), 2) &&
@@ -91,53 +94,37 @@ static bool submit_alert(const struct alert_envelope *e, const char *headline, s
 	return ok;
 }
 
-/* The first entry that is added becomes *HEADLINE, unless that is set. */
-static void add_announcements(struct buffer *body, const char **headline, const struct alert_list *l, struct health *h,
-                              unsigned recipient_bit, enum health_severity announced)
-{
-	const char *label = announced == HEALTH_OK ? "ENDED" : announced == HEALTH_CRITICAL ? "CRITICAL" : "WARNING";
-
-	HEALTH_EACH (a, l->at, l->count) {
-		char since[UTC_TEXT];
-
-		if ((a->unsent & recipient_bit) == 0 || a->announced != announced)
-			continue;
-		if (*headline == NULL)
-			*headline = health_say(h, "%s: %s", label, a->text);
-		utc_text(a->since_s, "%Y-%m-%d %H:%M UTC", since);
-		buffer_addf(body, "%s: %s\n    It began at %s", label, a->text, since);
-		if (announced == HEALTH_OK)
-			buffer_addf(body, ", and lasted %s", health_duration(h, a->until_s - a->since_s));
-		buffer_add_str(body, ".\n\n");
-	}
-}
-
+/* The takeover may precede the first check that finds the loss, if the sender was lost too. */
 bool alert_mail_send(const struct alert_envelope *e, const struct alert_list *l, struct health *h, struct fault *why)
 {
-	struct buffer body = { 0 };
-	const char *headline = NULL;
+	const unsigned recipient_bit = 1u << e->recipient;
+	const int64_t lost_s = alert_text_queue_lost_s(l, recipient_bit);
+	struct alert_takeovers takeovers = { .since_s = lost_s - (int64_t)config_number(e->config, "alert_delay_s") };
+	json_t *counts = NULL;
+	struct alert_text text;
 	bool ok;
 
-	for (int severity = HEALTH_CRITICAL; severity >= HEALTH_OK; severity--)
-		add_announcements(&body, &headline, l, h, 1u << e->recipient, (enum health_severity)severity);
-	HEALTH_EACH (d, h->daemons, h->daemon_count) {
-		if (d->is_self)
-			buffer_addf(&body, "The current status, as seen by %s:\n\n", health_name(h, d));
+	if (takeovers.since_s > 0) {
+		struct registry_txn *t = registry_read();
+
+		takeovers.counts = counts = event_history_takeovers(t, (uint64_t)takeovers.since_s * 1000000);
+		registry_end(&t);
 	}
-	if (h->severity < HEALTH_WARNING)
-		buffer_addf(&body, "%s\n", health_headline(h));
-	for (size_t i = 0; i < h->problem_count && i < MAX_ALERTS && h->problems[i].severity >= HEALTH_WARNING; i++)
-		health_report_problem(&h->problems[i], ALERT_COLUMNS, &body);
-	buffer_add_str(&body, "\nRun `roost status` for the details.\n");
-	ok = headline == NULL || submit_alert(e, headline, buffer_bytes(&body), why);
-	buffer_fini(&body);
+	text = alert_text_write(l, recipient_bit, h, &takeovers);
+	ok = text.subject == NULL || submit_alert(e, &text, why);
+	buffer_fini(&text.body);
+	json_decref(counts);
 	return ok;
 }
 
 bool alert_mail_send_test(const struct alert_envelope *e, struct fault *why)
 {
-	return submit_alert(e, "TEST: Alerts reach this address",
-	                    BYTES_LIT("An administrator has run `roost test-alert`.\n"
-	                              "This address gets a mail when a problem lasts, and when it has ended.\n"),
-	                    why);
+	struct alert_text text = { .subject = "TEST: Alerts reach this address", .kinds = "" };
+	bool ok;
+
+	buffer_add_str(&text.body, "An administrator has run `roost test-alert`.\n"
+	                           "This address gets a mail when a problem lasts, and when it has ended.\n");
+	ok = submit_alert(e, &text, why);
+	buffer_fini(&text.body);
+	return ok;
 }

@@ -21,7 +21,7 @@ struct alert_envelope {
 bool alert_mail_is_address(struct bytes text);
 /* Check alert_to, and the keys that it needs. */
 bool alert_mail_check_config(const struct config *c, struct fault *why);
-/* Send the announcements of L that the recipient lacks, followed by all problems of H. */
+/* Send the announcements of L that the recipient lacks, with the status H (alert_text.h). */
 bool alert_mail_send(const struct alert_envelope *e, const struct alert_list *l, struct health *h, struct fault *why);
 bool alert_mail_send_test(const struct alert_envelope *e, struct fault *why);
 

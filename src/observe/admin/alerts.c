@@ -13,6 +13,7 @@
 
 #include "alert_bounces.h"
 #include "alert_mail.h"
+#include "alert_text.h"
 #include "alloc.h"
 #include "clock.h"
 #include "file.h"
@@ -140,18 +141,23 @@ static void choose_alert_sender(void)
 
 /* ---- the sender's work ---- */
 
-static void log_announcements(void)
+/* The text of an end is that of its beginning, as in earlier releases. */
+static void log_announcements(struct health *h)
 {
+	const struct problem_sentence effect = problem_effect_sentence(h->effects);
+
 	for (size_t i = 0; i < alerts.list.count; i++) {
 		const struct alert *a = &alerts.list.at[i];
 
 		if (a->is_news && a->announced != HEALTH_OK)
 			log_event(LOG_WARNING, "alert.problem.began", LOG_STR("kind", a->kind),
 			          LOG_STR("subject", a->subject),
-			          LOG_STR("severity", health_severity_name(a->announced)), LOG_STR("text", a->text));
+			          LOG_STR("severity", health_severity_name(a->announced)), LOG_STR("text", a->text),
+			          LOG_STR("title", alert_title(a, h)), LOG_STR("effect", effect.text));
 		else if (a->is_news)
 			log_event(LOG_INFO, "alert.problem.ended", LOG_STR("kind", a->kind),
-			          LOG_STR("subject", a->subject), LOG_STR("text", a->text));
+			          LOG_STR("subject", a->subject), LOG_STR("text", a->text),
+			          LOG_STR("title", alert_title(a, h)), LOG_STR("effect", effect.text));
 	}
 }
 
@@ -224,7 +230,7 @@ static void judge_and_send(void)
 		alert_list_mark_sent(&alerts.list, ~recipients, clock_wall_s()); /* for addresses that were removed */
 		alert_list_observe(&alerts.list, &h, clock_wall_s(),
 		                   (int64_t)config_number(alerts.config, "alert_delay_s"), recipients);
-		log_announcements();
+		log_announcements(&h);
 		if (h.severity < HEALTH_CRITICAL && !h.awaits_probes && !alert_view_is_blind(&h))
 			send_alert_ping();
 		mail_announcements(&h);

@@ -2,6 +2,7 @@ layer_sources += files(
   'alert_bounces.c',
   'alert_list.c',
   'alert_mail.c',
+  'alert_text.c',
   'alerts.c',
   'gather.c',
   'graphs.c',

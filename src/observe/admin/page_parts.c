@@ -30,6 +30,18 @@ void page_add(struct buffer *to, const char *markup, ...)
 	buffer_add_str(to, markup);
 }
 
+void page_prose(struct buffer *to, struct health *h, const char *text)
+{
+	const char *begin, *end;
+
+	while ((begin = strchr(text, '`')) != NULL && (end = strchr(begin + 1, '`')) != NULL) {
+		page_add(to, "%s<code>%s</code>", health_say(h, "%.*s", (int)(begin - text), text),
+		         health_say(h, "%.*s", (int)(end - begin - 1), begin + 1));
+		text = end + 1;
+	}
+	page_add(to, "%s", text);
+}
+
 void page_mark(struct buffer *to, enum health_severity severity)
 {
 	static const char circle[] = "M10 1a9 9 0 100 18 9 9 0 000-18";

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "health_hosts.h"
+#include "health_report.h"
 #include "health_words.h"
 #include "page_parts.h"
 #include "utc.h"
@@ -36,30 +37,47 @@ static void write_head(struct health *h, int64_t now_s, struct buffer *to)
 	         "<noscript><meta http-equiv=refresh content=10></noscript></head>\n"
 	         "<body><div id=lost role=alert hidden></div><main><header><b>Roost</b>"
 	         "<span>seen from <span id=self>%s</span> at <time>%s</time></span></header>\n",
-	         health_headline(h), self, now);
+	         health_report_title(h).text, self, now);
+}
+
+static void write_problem_details(struct health *h, const struct health_problem *p, struct buffer *to)
+{
+	page_add(to, "<p>");
+	page_prose(to, h, p->text);
+	page_add(to, "</p><p><b>Next:</b> ");
+	page_prose(to, h, p->advice);
+	page_add(to, "</p><p>In the manual: %s</p>", problem_page(p->kind).text);
 }
 
 static void write_verdict(struct health *h, struct buffer *to)
 {
 	bool is_well = h->severity < HEALTH_WARNING;
 	enum health_severity severity = is_well && h->unchecked == NULL ? HEALTH_OK : h->severity;
-	const char *served = health_served_text(h, NULL);
+	const char *served = health_served_text(h, NULL), *address = health_address_text(h);
 
 	page_add(to, "<section class='verdict %s'>", health_severity_name(severity));
 	page_mark(to, severity);
-	page_add(to, "<div><h1>%s</h1>", health_headline(h));
+	page_add(to, "<div><h1>%s</h1>", health_report_title(h).text);
+	if (!is_well)
+		page_add(to, "<p><b>%s</b></p>", problem_effect_sentence(h->effects).text);
 	if (severity == HEALTH_OK)
 		page_add(to, "<p>%s and %s. Nothing to do.</p>", counted(h, h->server_count, "server"),
 		         counted(h, h->frontend_count, "frontend"));
 	else if (!is_well)
-		page_add(to, "<p><b>Next:</b> %s</p>", h->problems[0].advice);
+		write_problem_details(h, &h->problems[0], to);
 	if (served[0] != '\0')
 		page_add(to, "<p>%s</p>", served);
+	if (address[0] != '\0')
+		page_add(to, "<p>%s</p>", address);
 	page_add(to, "</div></section>\n<ul class=problems>");
 	for (size_t i = is_well ? 0 : 1; i < h->problem_count; i++) {
+		if (h->problems[i].repeats && !health_is_effect(&h->problems[i]))
+			continue;
 		page_add(to, "<li>");
 		page_mark(to, h->problems[i].severity);
-		page_add(to, "<div><b>%s</b><p>%s</p></div></li>", h->problems[i].text, h->problems[i].advice);
+		page_add(to, "<div><b>%s</b>", problem_title(h->problems[i].kind, h->problems[i].subject).text);
+		write_problem_details(h, &h->problems[i], to);
+		page_add(to, "</div></li>");
 	}
 	page_add(to, "</ul>\n");
 }

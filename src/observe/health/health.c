@@ -12,51 +12,72 @@ void health_raise(enum health_severity *severity, enum health_severity to)
 		*severity = to;
 }
 
-static unsigned problem_rank(const struct health_problem *p)
+/* Whether KNOWN stays in front of a new problem. */
+static bool precedes(const struct health_problem *known, enum health_severity severity, bool is_measured)
 {
-	return 2 * p->severity + health_is_effect(p);
+	if (known->severity != severity)
+		return known->severity > severity;
+	return !is_measured || health_is_effect(known);
 }
 
-void health_add(struct health *h, struct health_problem p)
+bool health_is_effect(const struct health_problem *p)
 {
+	return problem_kind_named(p->kind)->is_measured;
+}
+
+struct health_problem *health_find(struct health *h, enum problem_id kind, const char *subject)
+{
+	HEALTH_EACH (p, h->problems, h->problem_count) {
+		if (strcmp(p->kind, problem_kind(kind)->name) == 0 && strcmp(p->subject, subject) == 0)
+			return p;
+	}
+	return NULL;
+}
+
+void health_add(struct health *h, struct health_finding finding)
+{
+	const struct problem_kind *kind = problem_kind(finding.kind);
+	struct health_problem p = {
+		finding.severity, kind->name, finding.subject, finding.text, finding.advice, false
+	};
 	size_t at = 0;
 
+	h->effects |= kind->effects;
+	if (p.severity == HEALTH_CRITICAL)
+		h->effects |= kind->if_critical;
 	p.severity = health_severity_beside_hosts(h, &p);
-	if (p.severity == HEALTH_OK)
+	if (p.severity == HEALTH_OK || health_find(h, finding.kind, p.subject) != NULL)
 		return;
-	HEALTH_EACH (known, h->problems, h->problem_count) {
-		if (strcmp(known->kind, p.kind) == 0 && strcmp(known->subject, p.subject) == 0)
-			return;
-		at += problem_rank(known) >= problem_rank(&p);
-	}
+	HEALTH_EACH (known, h->problems, h->problem_count)
+		at += precedes(known, p.severity, kind->is_measured);
 	h->problems = must_realloc(h->problems, h->problem_count + 1, sizeof(p));
 	memmove(h->problems + at + 1, h->problems + at, (h->problem_count++ - at) * sizeof(p));
 	h->problems[at] = p;
 	health_raise(&h->severity, p.severity);
 }
 
-void health_blame(struct health *h, struct health_daemon *d, enum health_severity severity, const char *kind,
+void health_blame(struct health *h, struct health_daemon *d, enum health_severity severity, enum problem_id kind,
                   const char *text, const char *advice)
 {
 	health_raise(&d->severity, severity);
-	health_add(h, (struct health_problem){ severity, kind, health_name(h, d), text, advice });
+	health_add(h, (struct health_finding){ severity, kind, health_name(h, d), text, advice });
 }
 
-void health_blame_server(struct health *h, struct health_server *s, enum health_severity severity, const char *kind,
+void health_blame_server(struct health *h, struct health_server *s, enum health_severity severity, enum problem_id kind,
                          const char *text, const char *advice)
 {
 	health_raise(&s->severity, severity);
-	health_add(h, (struct health_problem){ severity, kind, s->name, text, advice });
+	health_add(h, (struct health_finding){ severity, kind, s->name, text, advice });
 }
 
-void health_blame_host(struct health *h, struct health_host *host, enum health_severity severity, const char *kind,
+void health_blame_host(struct health *h, struct health_host *host, enum health_severity severity, enum problem_id kind,
                        const char *text, const char *advice)
 {
 	health_raise(&host->severity, severity);
-	health_add(h, (struct health_problem){ severity, kind, host->name, text, advice });
+	health_add(h, (struct health_finding){ severity, kind, host->name, text, advice });
 }
 
-void health_note_unchecked(struct health *h, struct health_daemon *d, const char *kind, const char *text,
+void health_note_unchecked(struct health *h, struct health_daemon *d, enum problem_id kind, const char *text,
                            const char *advice)
 {
 	health_blame(h, d, HEALTH_NOTICE, kind, text, advice);
@@ -70,7 +91,7 @@ static void spread_severities(struct health *h)
 	HEALTH_EACH (d, h->daemons, h->daemon_count) {
 		if (d->host == NULL)
 			continue;
-		if (d->host->is_in_maintenance && d->role != HEALTH_MUPDATE && d->life == HEALTH_DOWN &&
+		if (d->host->state == HEALTH_HOST_MAINTENANCE && d->role != HEALTH_MUPDATE && d->life == HEALTH_DOWN &&
 		    d->severity == HEALTH_WARNING)
 			d->severity = HEALTH_NOTICE;
 		if (d->role != HEALTH_MUPDATE) /* it also stands for etcd on the other hosts */
@@ -109,6 +130,7 @@ void health_judge(json_t *facts, struct health *h)
 	judge_hosts(h);
 	judge_files(h);
 	judge_crashes(h);
+	judge_unsettled_hosts(h);
 	if (sees_others)
 		judge_outcomes(h);
 	spread_severities(h);

@@ -6,12 +6,25 @@
  *    "servers": [{"name", "epoch", "master", "in_sync"}], "mupdate_server", "awaited", "disconnected"}
  *
  * A daemon that was asked has either "status", its /status.json, with "heard", the asker's clock at that moment; or
- * "silence", why there is none. Any fact may be missing or of another type: what is not known raises no alarm. */
+ * "silence", why there is none. Any fact may be missing or of another type: what is not known raises no alarm.
+ *
+ * Each problem has a row in the table of problem_kind.h. For a problem P of the report H, a display or an alert uses:
+ *
+ *   problem_title(p->kind, p->subject).text       Host mx2 is down
+ *   problem_end_title(p->kind, p->subject).text   Host mx2 is back
+ *   problem_page(p->kind).text                    reference/problems.md#host_down
+ *   p->text, p->advice                            the details, and the next step
+ *   problem_effect_sentence(h->effects).text      Users are served, and no mail is lost.
+ *
+ * These need only the kind and the subject, so they also work for a problem that was stored or has arrived as JSON,
+ * even if its kind is unknown. health_report_json() has them as "title", "end_title" and "page" of each problem, and
+ * as "title" and "effect" of the report. */
 #ifndef ROOST_HEALTH_H
 #define ROOST_HEALTH_H
 
 #include "arena.h"
 #include "json_get.h"
+#include "problem_kind.h"
 
 enum health_severity {
 	HEALTH_OK,
@@ -28,6 +41,9 @@ struct health_problem {
 	enum health_severity severity;
 	const char *kind, *subject; /* together they are unique */
 	const char *text, *advice;
+	/* An earlier problem of the same severity already states its cause and its advice. The text for people leaves
+	 * it out, or has only its title if it is a further effect. */
+	bool repeats;
 };
 
 enum health_host_state {
@@ -52,10 +68,14 @@ struct health_host {
 	const char **addresses;
 	size_t member_count, address_count;
 	bool has_mupdate, has_backups, is_in_maintenance, has_joined, is_behind;
+	bool is_rebooting;     /* it has announced a shutdown, which still counts as a maintenance */
 	enum health_life life; /* up if any of its daemons is */
 	enum health_host_state state;
-	bool is_absent; /* its state explains why its daemons are down */
-	int64_t lost_s; /* as of a daemon */
+	bool is_absent;       /* its state explains why its daemons are down */
+	bool is_applying;     /* a change of the plan, which explains why its daemons restart */
+	bool is_silent;       /* it counts as up, but none of its daemons answers */
+	const char *symptoms; /* the texts of the warnings that these two explain; NULL: there are none */
+	int64_t lost_s;       /* as of a daemon */
 	enum health_severity severity;
 };
 
@@ -103,6 +123,7 @@ struct health {
 	const json_t *plan;    /* the newest "site_hosts" of any page; NULL: the site has no such records */
 	const char *unchecked; /* the text of the first check that could not be made; NULL: there is none */
 	bool awaits_probes;    /* a frontend has no outcome for a master yet, so it is worth asking again */
+	unsigned effects;      /* enum problem_effect, of all problems, including those that an absent host replaces */
 	enum health_severity severity;
 };
 

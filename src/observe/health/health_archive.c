@@ -96,35 +96,35 @@ static void judge_member_archive(struct health *h, const struct health_server *s
 	const char *name = health_name(h, m);
 
 	if (a.url[0] == '\0' && (a.is_used || configured != NULL))
-		health_blame(h, m, unreadable, "archive_not_set",
+		health_blame(h, m, unreadable, PROBLEM_archive_not_set,
 		             a.is_used ? health_say(h, "%s has archived mail, but no archive_url", name)
 		                       : health_say(h, "%s has no archive_url, but %s has", name, configured),
 		             "Give all members of the server the archive settings and the key file, and restart them.");
 	else if (a.problem[0] != '\0' && !a.is_available)
 		health_blame(
-			h, m, unreadable, "archive_unavailable",
+			h, m, unreadable, PROBLEM_archive_unavailable,
 			health_say(h, "%s cannot use the archive: %s", name, a.problem),
 			"Check the archive, the credentials and the key file. Mail that is not archived is not affected.");
 	else if (a.damaged > 0)
 		health_blame(
-			h, m, unreadable, "archive_damaged",
+			h, m, unreadable, PROBLEM_archive_damaged,
 			health_say(h, "%s cannot read %lld of its archived objects: %s", name, (long long)a.damaged,
 		                   a.problem),
 			"Run roost verify there to list the objects and mailboxes. Restore the objects or their key, then run roost compact.");
 	else if (a.problem[0] != '\0')
-		health_blame(h, m, HEALTH_WARNING, "archive_failing",
+		health_blame(h, m, HEALTH_WARNING, PROBLEM_archive_failing,
 		             health_say(h, "%s has a problem with the archive: %s", name, a.problem),
 		             "Remove the cause. The member retries automatically, or immediately with roost compact.");
 	else if (a.is_check_overdue)
 		health_blame(
-			h, m, HEALTH_WARNING, "archive_check_overdue",
+			h, m, HEALTH_WARNING, PROBLEM_archive_check_overdue,
 			health_say(h, "the check of the archive on %s is overdue (%s, %s)", name,
 		                   check_age_text(h, "found present", a.present_age_s),
 		                   check_age_text(h, "read back", a.verified_age_s)),
 			"Raise archive_verify_budget or verify_rate. A budget of 0 turns the check of contents off.");
 	else if (a.checking_s >= ARCHIVE_CHECKING_NOTICE_S)
 		health_blame(
-			h, m, HEALTH_NOTICE, "archive_checking",
+			h, m, HEALTH_NOTICE, PROBLEM_archive_checking,
 			health_say(h, "%s has been checking or copying archived objects for %s", name,
 		                   health_duration(h, a.checking_s)),
 			"If it has its own archive directory, keep the other members running until it has finished.");
@@ -136,13 +136,13 @@ static void judge_recall(struct health *h, struct health_server *s)
 
 	if (a.is_recalling && a.mail_bytes > 0)
 		health_blame_server(
-			h, s, HEALTH_NOTICE, "archive_recall",
+			h, s, HEALTH_NOTICE, PROBLEM_archive_recall,
 			health_say(h, "%s is recalling its archived mail: %s left", s->name,
 		                   health_size_text(h, a.mail_bytes)),
 			"roost archive recall shows the progress, and roost archive resume cancels the recall.");
 	else if (a.is_recalling)
 		health_blame_server(
-			h, s, HEALTH_NOTICE, "archive_recall",
+			h, s, HEALTH_NOTICE, PROBLEM_archive_recall,
 			health_say(h, "%s does not archive mail, because the archive was recalled", s->name),
 			"Run roost archive resume, or remove archive_url once roost archive recall has succeeded.");
 }
@@ -155,9 +155,9 @@ static void judge_adoption(struct health *h)
 			continue;
 		health_add(
 			h,
-			(struct health_problem){
+			(struct health_finding){
 				.severity = HEALTH_WARNING,
-				.kind = "storage_not_adopted",
+				.kind = PROBLEM_storage_not_adopted,
 				.subject = "murder",
 				.text = "This cluster was restored from backups, so it makes no scheduled backups, and deletes nothing from the archive or the backups",
 				.advice =

@@ -63,6 +63,8 @@ static void read_host(struct health *h, const json_t *j)
 		.has_mupdate = json_get_flag(j, "mupdate"),
 		.has_backups = json_get_flag(j, "backups"),
 		.is_in_maintenance = json_get_flag(j, "maintenance"),
+		.is_rebooting = health_number(j, "reboot") != 0 &&
+		                health_number(j, "reboot_age_s") < HEALTH_MAX_REBOOT_S,
 		.has_joined = json_get_flag(j, "joined"),
 		.is_behind = health_number(j, "serial") < health_number(h->plan, "serial"),
 	};
@@ -191,6 +193,26 @@ const struct health_host *health_host_of_etcd(const struct health *h, const char
 	return renamed;
 }
 
+static bool are_daemons_down(const struct health *h, const struct health_host *host)
+{
+	size_t count = 0;
+
+	HEALTH_EACH (d, h->daemons, h->daemon_count) {
+		if (d->host == host && d->life != HEALTH_DOWN)
+			return false;
+		count += d->host == host;
+	}
+	return count > 0;
+}
+
+/* A lost mupdate server is listed until its lease ends, which must not outweigh everything else on its host. */
+static bool runs_directory(const struct health *h, const struct health_host *host, const json_t *member)
+{
+	if (json_get_flag(member, "up"))
+		return true;
+	return json_get_flag(member, "mupdate_up") && !are_daemons_down(h, host);
+}
+
 /* Without a majority no member answers, so nothing is known. */
 static enum health_life life_by_etcd(const struct health *h, const struct health_host *host)
 {
@@ -202,7 +224,7 @@ static enum health_life life_by_etcd(const struct health *h, const struct health
 	json_array_foreach (members, i, m) {
 		has_majority = has_majority || json_get_flag(m, "up");
 		if (is_address_of(host, json_get_text(m, "url")))
-			life = json_get_flag(m, "up") || json_get_flag(m, "mupdate_up") ? HEALTH_UP : HEALTH_DOWN;
+			life = runs_directory(h, host, m) ? HEALTH_UP : HEALTH_DOWN;
 	}
 	return host->has_mupdate && has_majority ? life : HEALTH_UNKNOWN;
 }
@@ -233,7 +255,7 @@ static enum health_host_state state_of_host(const struct health_host *host)
 {
 	if (!host->has_joined)
 		return HEALTH_HOST_INVITED;
-	if (host->is_in_maintenance)
+	if (host->is_in_maintenance || host->is_rebooting)
 		return HEALTH_HOST_MAINTENANCE;
 	if (host->life != HEALTH_UP)
 		return host->life == HEALTH_DOWN ? HEALTH_HOST_DOWN : HEALTH_HOST_UNKNOWN;

@@ -6,6 +6,7 @@
 
 #define HEALTH_MAX_HOSTS 256
 #define HEALTH_MAX_HOST_ITEMS 16 /* members of one host, and its addresses */
+#define HEALTH_MAX_REBOOT_S 600  /* after which a host that has shut down counts as lost */
 
 /* "up", "down", "maintenance", "invited", "behind" or "unknown". */
 const char *health_host_state_name(const struct health_host *host);
@@ -13,6 +14,8 @@ const char *health_host_state_name(const struct health_host *host);
 const char *health_host_state_text(const struct health_host *host);
 /* "backenda2, front2, mupdate, backups". */
 const char *health_host_roles(struct health *h, const struct health_host *host);
+/* NULL if the plan has no such host. */
+const struct health_host *health_host_with_id(const struct health *h, int64_t id);
 /* An array, which the caller owns (docs/reference/status.md, "Hosts"). */
 json_t *health_hosts_json(const struct health *h);
 

@@ -7,55 +7,11 @@
 
 #define MAX_RECOVERY_S 3600
 
-/* What a problem's subject has to do with the host. */
-enum outage_subject {
-	THE_HOST,
-	ITS_DAEMON,
-	ITS_DIRECTORY,
-	ANY_COPY_OF_ITS_BACKUPS,
-	ANY_QUEUE_COPIED_TO_IT,
-	SERVER_WITH_ITS_BACKUPS,
-	SERVER_TRAINING_ITS_FILTER,
-};
-
 enum outage_part {
 	OUTAGE_BEGINNING = 1,
 	OUTAGE_SYMPTOM = 2,
-	OUTAGE_LIKELY_SYMPTOM = 4, /* it may have another cause too, so it remains as a notice */
+	OUTAGE_LIKELY_SYMPTOM = 4,
 	OUTAGE_RECOVERY = 8,
-};
-
-static const struct outage_kind {
-	const char *kind;
-	enum outage_subject subject;
-	enum outage_part part;
-} outage_kinds[] = {
-	{ "host_down", THE_HOST, OUTAGE_BEGINNING },
-	{ "host_awaited", THE_HOST, OUTAGE_BEGINNING },
-	{ "member_down", ITS_DAEMON, OUTAGE_SYMPTOM },
-	{ "frontend_down", ITS_DAEMON, OUTAGE_SYMPTOM },
-	{ "mupdate_down", ITS_DIRECTORY, OUTAGE_SYMPTOM },
-	{ "backup_copy_incomplete", ITS_DAEMON, OUTAGE_SYMPTOM },
-	{ "backups_unreachable", SERVER_WITH_ITS_BACKUPS, OUTAGE_SYMPTOM },
-	{ "backup_failed", SERVER_WITH_ITS_BACKUPS, OUTAGE_SYMPTOM },
-	{ "backup_overdue", SERVER_WITH_ITS_BACKUPS, OUTAGE_SYMPTOM },
-	{ "backup_test_overdue", SERVER_WITH_ITS_BACKUPS, OUTAGE_SYMPTOM },
-	{ "learner_failing", SERVER_TRAINING_ITS_FILTER, OUTAGE_SYMPTOM },
-	{ "outbox_stuck", SERVER_TRAINING_ITS_FILTER, OUTAGE_LIKELY_SYMPTOM },
-	{ "queue_not_copied", ANY_QUEUE_COPIED_TO_IT, OUTAGE_LIKELY_SYMPTOM },
-	{ "host_not_joined", THE_HOST, OUTAGE_RECOVERY },
-	{ "host_behind", THE_HOST, OUTAGE_RECOVERY },
-	{ "host_lacks_backups", THE_HOST, OUTAGE_RECOVERY },
-	{ "host_lacks_certificate", THE_HOST, OUTAGE_RECOVERY },
-	{ "host_lacks_frontend", THE_HOST, OUTAGE_RECOVERY },
-	{ "backup_copy_incomplete", ANY_COPY_OF_ITS_BACKUPS, OUTAGE_RECOVERY },
-	{ "queue_not_copied", ITS_DAEMON, OUTAGE_RECOVERY },
-	{ "queue_copies_down", ITS_DAEMON, OUTAGE_RECOVERY },
-	{ "member_behind", ITS_DAEMON, OUTAGE_RECOVERY },
-	{ "member_not_following", ITS_DAEMON, OUTAGE_RECOVERY },
-	{ "mupdate_unreachable", ITS_DAEMON, OUTAGE_RECOVERY },
-	{ "backend_not_ready", ITS_DAEMON, OUTAGE_RECOVERY },
-	{ "frontend_not_ready", ITS_DAEMON, OUTAGE_RECOVERY },
 };
 
 /* While another host has the backups, an absent one does not explain their failure. */
@@ -85,16 +41,18 @@ static bool waits_for_filter_of(const struct health_server *s, const struct heal
 static bool concerns_host(struct health *h, enum outage_subject type, const char *subject,
                           const struct health_host *host)
 {
-	if (type == THE_HOST)
+	if (type == OUTAGE_NONE)
+		return false;
+	if (type == OUTAGE_HOST)
 		return strcmp(subject, host->name) == 0;
-	if (type == ANY_COPY_OF_ITS_BACKUPS)
+	if (type == OUTAGE_BACKUP_COPY)
 		return host->has_backups;
-	if (type == ANY_QUEUE_COPIED_TO_IT)
+	if (type == OUTAGE_COPIED_QUEUE)
 		return leaves_single_copy(h, host);
 	/* Maintenance does not stop the mupdate server, and one of several is replaced within seconds. */
-	if (type == ITS_DIRECTORY)
+	if (type == OUTAGE_DIRECTORY)
 		return host->has_mupdate && !host->is_in_maintenance && health_count_mupdate_hosts(h) == 1;
-	if (type == ITS_DAEMON) {
+	if (type == OUTAGE_DAEMON) {
 		HEALTH_EACH (d, h->daemons, h->daemon_count) {
 			if (d->host == host && strcmp(subject, health_name(h, d)) == 0)
 				return true;
@@ -103,7 +61,7 @@ static bool concerns_host(struct health *h, enum outage_subject type, const char
 	}
 	HEALTH_EACH (s, h->servers, h->server_count) {
 		if (strcmp(subject, s->name) == 0)
-			return type == SERVER_WITH_ITS_BACKUPS ? depends_on_backups_of(s, host)
+			return type == OUTAGE_BACKED_UP_SERVER ? depends_on_backups_of(s, host)
 			                                       : waits_for_filter_of(s, host);
 	}
 	return false;
@@ -112,14 +70,41 @@ static bool concerns_host(struct health *h, enum outage_subject type, const char
 /* The bits of enum outage_part that P has for HOST. A critical problem affects users, and so is never a part. */
 static unsigned parts_in_outage(struct health *h, const struct health_problem *p, const struct health_host *host)
 {
+	const struct problem_kind *kind = problem_kind_named(p->kind);
 	unsigned parts = 0;
 
-	HEALTH_EACH (k, outage_kinds, sizeof(outage_kinds) / sizeof(outage_kinds[0])) {
-		if (p->severity == HEALTH_WARNING && strcmp(k->kind, p->kind) == 0 &&
-		    concerns_host(h, k->subject, p->subject, host))
-			parts |= k->part;
-	}
+	if (p->severity != HEALTH_WARNING)
+		return 0;
+	if (concerns_host(h, kind->begins_outage_of, p->subject, host))
+		parts |= OUTAGE_BEGINNING;
+	if (concerns_host(h, kind->symptom_of, p->subject, host))
+		parts |= OUTAGE_SYMPTOM;
+	if (concerns_host(h, kind->likely_symptom_of, p->subject, host))
+		parts |= OUTAGE_LIKELY_SYMPTOM;
+	if (concerns_host(h, kind->recovery_of, p->subject, host))
+		parts |= OUTAGE_RECOVERY;
 	return parts;
+}
+
+/* Whether P is to be expected while a daemon on HOST restarts, or while the host is being missed. */
+static bool is_passing_symptom(struct health *h, const struct health_problem *p, const struct health_host *host)
+{
+	const struct problem_kind *kind = problem_kind_named(p->kind);
+
+	if (p->severity != HEALTH_WARNING)
+		return false;
+	if (kind == problem_kind(PROBLEM_status_unreadable))
+		return host->is_silent && concerns_host(h, OUTAGE_DAEMON, p->subject, host);
+	if (kind->symptom_of != OUTAGE_DAEMON && kind->recovery_of != OUTAGE_DAEMON)
+		return false;
+	return concerns_host(h, OUTAGE_DAEMON, p->subject, host);
+}
+
+static void add_symptom(struct health *h, struct health_host *host, const char *text)
+{
+	if (host->symptoms != NULL)
+		text = health_say(h, "%s. %s", host->symptoms, text);
+	host->symptoms = text;
 }
 
 enum health_severity health_severity_beside_hosts(struct health *h, const struct health_problem *p)
@@ -129,6 +114,10 @@ enum health_severity health_severity_beside_hosts(struct health *h, const struct
 
 		if ((parts & (OUTAGE_SYMPTOM | OUTAGE_LIKELY_SYMPTOM)) != 0)
 			return (parts & OUTAGE_SYMPTOM) != 0 ? HEALTH_OK : HEALTH_NOTICE;
+		if ((host->is_applying || host->is_silent) && is_passing_symptom(h, p, host)) {
+			add_symptom(h, host, p->text);
+			return HEALTH_OK;
+		}
 	}
 	return p->severity;
 }
@@ -142,7 +131,7 @@ int64_t health_outage_begun_by(struct health *h, const struct health_problem *p)
 	return 0;
 }
 
-static const struct health_host *host_with_id(const struct health *h, int64_t id)
+const struct health_host *health_host_with_id(const struct health *h, int64_t id)
 {
 	HEALTH_EACH (host, h->hosts, h->host_count) {
 		if (id != 0 && host->id == id)
@@ -163,14 +152,14 @@ static bool is_recovery_overdue(const struct health *h, const struct health_host
 
 bool health_outage_includes(struct health *h, int64_t id, const struct health_problem *p)
 {
-	const struct health_host *host = host_with_id(h, id);
+	const struct health_host *host = health_host_with_id(h, id);
 
 	return host != NULL && !is_recovery_overdue(h, host) && parts_in_outage(h, p, host) != 0;
 }
 
 bool health_outage_is_unchecked(const struct health *h, int64_t id)
 {
-	const struct health_host *host = host_with_id(h, id);
+	const struct health_host *host = health_host_with_id(h, id);
 
 	return host != NULL && (host->state == HEALTH_HOST_UNKNOWN || host->state == HEALTH_HOST_MAINTENANCE);
 }

@@ -7,6 +7,13 @@
 
 #define PLAN_OVERDUE_S 300 /* since the plan has changed, or another host has applied it */
 
+/* A problem as a judge reports it. */
+struct health_finding {
+	enum health_severity severity;
+	enum problem_id kind;
+	const char *subject, *text, *advice;
+};
+
 void health_read_facts(struct health *h);
 /* Whether D says that it is connected to the mupdate server. */
 bool health_has_directory(const struct health_daemon *d);
@@ -28,22 +35,25 @@ const char *health_host_daemons(struct health *h, const struct health_host *host
 const char *health_hosts_with_backups(struct health *h, const struct health_host *except);
 /* The advice for a site of two hosts whose survivor cannot serve; NULL on any other site. */
 const char *health_advise_alone(struct health *h);
-/* The severity that P has beside the problems of the absent hosts. HEALTH_OK: one of them replaces it. */
+/* The severity that P has beside the problems of hosts that are absent, are silent or apply a change. HEALTH_OK: one of
+ * them replaces it. */
 enum health_severity health_severity_beside_hosts(struct health *h, const struct health_problem *p);
 
 void health_raise(enum health_severity *severity, enum health_severity to);
 /* Add a problem behind those that are at least as bad, unless there is one of its kind and subject, or an absent host
- * explains it. */
-void health_add(struct health *h, struct health_problem p);
-/* The same, and mark the subject. */
-void health_blame(struct health *h, struct health_daemon *d, enum health_severity severity, const char *kind,
+ * explains it. The effects of its row are added to h->effects. A judge that knows of further ones adds them there. */
+void health_add(struct health *h, struct health_finding finding);
+/* NULL: there is none. The result is valid until the next problem is added. */
+struct health_problem *health_find(struct health *h, enum problem_id kind, const char *subject);
+/* Like health_add(), and mark the subject. */
+void health_blame(struct health *h, struct health_daemon *d, enum health_severity severity, enum problem_id kind,
                   const char *text, const char *advice);
-void health_blame_server(struct health *h, struct health_server *s, enum health_severity severity, const char *kind,
+void health_blame_server(struct health *h, struct health_server *s, enum health_severity severity, enum problem_id kind,
                          const char *text, const char *advice);
-void health_blame_host(struct health *h, struct health_host *host, enum health_severity severity, const char *kind,
+void health_blame_host(struct health *h, struct health_host *host, enum health_severity severity, enum problem_id kind,
                        const char *text, const char *advice);
 /* Add a notice about a check that could not be made. It raises no alarm, but the status is no longer OK. */
-void health_note_unchecked(struct health *h, struct health_daemon *d, const char *kind, const char *text,
+void health_note_unchecked(struct health *h, struct health_daemon *d, enum problem_id kind, const char *text,
                            const char *advice);
 
 void judge_certificates(struct health *h);
@@ -53,6 +63,9 @@ bool judge_isolation(struct health *h);
 bool judge_start(struct health *h);
 void judge_status_ports(struct health *h);
 void judge_site_hosts(struct health *h);
+/* Reports the hosts that are silent or apply a change. It follows the judges of the daemons, whose warnings it
+ * replaces. */
+void judge_unsettled_hosts(struct health *h);
 void judge_host_contents(struct health *h);
 void judge_mupdate(struct health *h);
 void judge_servers(struct health *h);

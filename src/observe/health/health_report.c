@@ -10,7 +10,7 @@
 #define INDENT 9
 #define ADVICE_COLUMNS 100
 
-static void add_wrapped(struct buffer *to, const char *label, const char *text, size_t columns)
+void health_report_lines(struct buffer *to, const char *label, const char *text, size_t columns)
 {
 	struct bytes rest = bytes_of(text), word;
 	size_t used = INDENT;
@@ -30,9 +30,20 @@ static void add_wrapped(struct buffer *to, const char *label, const char *text, 
 void health_report_problem(const struct health_problem *p, size_t columns, struct buffer *to)
 {
 	static const char *const labels[] = { "OK:", "NOTICE:", "WARNING:", "CRITICAL:" };
+	const struct problem_text title = problem_title(p->kind, p->subject);
 
-	add_wrapped(to, labels[p->severity], p->text, columns);
-	add_wrapped(to, "    next:", p->advice, columns < ADVICE_COLUMNS ? columns : ADVICE_COLUMNS);
+	health_report_lines(to, labels[p->severity], title.text, columns);
+	if (strcmp(title.text, p->text) != 0)
+		health_report_lines(to, "", p->text, columns);
+	health_report_lines(to, "    next:", p->advice, columns < ADVICE_COLUMNS ? columns : ADVICE_COLUMNS);
+}
+
+void health_report_in_list(const struct health_problem *p, size_t columns, struct buffer *to)
+{
+	if (!p->repeats)
+		health_report_problem(p, columns, to);
+	else if (health_is_effect(p))
+		health_report_lines(to, "    also:", problem_title(p->kind, p->subject).text, columns);
 }
 
 void health_report_verdict(const struct health *h, struct buffer *to)
@@ -45,21 +56,37 @@ void health_report_text(const struct health *h, struct buffer *to)
 {
 	health_report_verdict(h, to);
 	HEALTH_EACH (p, h->problems, h->problem_count)
-		health_report_problem(p, SIZE_MAX, to);
+		health_report_in_list(p, SIZE_MAX, to);
+	if (h->severity >= HEALTH_WARNING)
+		health_report_lines(to, "EFFECT:", problem_effect_sentence(h->effects).text, SIZE_MAX);
+}
+
+static json_t *problem_json(const struct health_problem *p)
+{
+	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:b}", "kind", p->kind, "severity",
+	                 health_severity_name(p->severity), "subject", p->subject, "title",
+	                 problem_title(p->kind, p->subject).text, "text", p->text, "advice", p->advice, "end_title",
+	                 problem_end_title(p->kind, p->subject).text, "page", problem_page(p->kind).text, "repeats",
+	                 p->repeats);
+}
+
+struct problem_text health_report_title(const struct health *h)
+{
+	if (h->severity >= HEALTH_WARNING)
+		return problem_title(h->problems[0].kind, h->problems[0].subject);
+	if (h->unchecked != NULL)
+		return (struct problem_text){ "Not everything could be checked" };
+	return (struct problem_text){ "All is well" };
 }
 
 json_t *health_report_json(const struct health *h)
 {
 	json_t *problems = json_array();
 
-	HEALTH_EACH (p, h->problems, h->problem_count) {
-		json_t *one = json_pack("{s:s, s:s, s:s, s:s, s:s}", "kind", p->kind, "severity",
-		                        health_severity_name(p->severity), "subject", p->subject, "text", p->text,
-		                        "advice", p->advice);
-
-		(void)json_array_append_new(problems, one);
-	}
-	return json_pack("{s:s, s:s, s:b, s:o}", "severity", health_severity_name(h->severity), "headline",
+	HEALTH_EACH (p, h->problems, h->problem_count)
+		(void)json_array_append_new(problems, problem_json(p));
+	return json_pack("{s:s, s:s, s:s, s:s, s:b, s:o}", "severity", health_severity_name(h->severity), "title",
+	                 health_report_title(h).text, "effect", problem_effect_sentence(h->effects).text, "headline",
 	                 health_headline(h), "complete", h->unchecked == NULL, "problems", problems);
 }
 

@@ -176,6 +176,41 @@ const char *health_served_text(struct health *h, const struct health_server *s)
 	                  (double)(r.served * 1000 / r.total) / 10, (long long)r.total, r.total == 1 ? "" : "s");
 }
 
+const char *health_address_holder(const struct health_daemon *f)
+{
+	if (!json_get_flag(json_object_get(f->page, "service_address"), "held"))
+		return NULL;
+	return f->host != NULL ? f->host->name : f->name;
+}
+
+const char *health_address_text(struct health *h)
+{
+	const char *address = "", *holders = "", *unknown = "";
+
+	HEALTH_EACH (f, h->frontends, h->frontend_count) {
+		const json_t *report = json_object_get(f->page, "service_address");
+
+		if (report == NULL)
+			unknown = health_join(h, unknown, f->name);
+		else
+			address = json_get_text(report, "address");
+		if (health_address_holder(f) != NULL)
+			holders = health_join(h, holders, health_address_holder(f));
+	}
+	if (address[0] == '\0')
+		return "";
+	if (holders[0] != '\0')
+		return health_say(h, "The service address %s is on %s", address, holders);
+	if (unknown[0] != '\0')
+		return health_say(h, "The service address %s is on no host, unless on that of %s", address, unknown);
+	return health_say(h, "The service address %s is on no host", address);
+}
+
+bool health_restricts_backends(const struct health *h)
+{
+	return json_get_flag(json_object_get(h->mupdate->page, "restrict_backends"), "in_force");
+}
+
 const char *health_headline(const struct health *h)
 {
 	if (h->severity >= HEALTH_WARNING)

@@ -27,6 +27,12 @@ const char *health_state(const struct health_server *s, const struct health_daem
 const char *health_failover_text(struct health *h, const struct health_server *s);
 /* The share of health_requests() that was served in time. */
 const char *health_served_text(struct health *h, const struct health_server *s);
+/* The name of F's host, or else of F, if it holds the service address; otherwise NULL. */
+const char *health_address_holder(const struct health_daemon *f);
+/* "The service address 192.0.2.40 is on mx2". */
+const char *health_address_text(struct health *h);
+/* Whether restrict_backends is known to be in force. */
+bool health_restricts_backends(const struct health *h);
 /* The worst problem above a notice, or else a check that could not be made. */
 const char *health_headline(const struct health *h);
 

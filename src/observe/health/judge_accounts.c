@@ -26,8 +26,8 @@ void judge_missing_accounts(struct health *h)
 
 	if (count == 0)
 		return;
-	health_add(h, (struct health_problem){
-			      HEALTH_CRITICAL, "accounts_missing", "murder",
+	health_add(h, (struct health_finding){
+			      HEALTH_CRITICAL, PROBLEM_accounts_missing, "murder",
 			      health_say(h, "%s%lld user%s no INBOX, and their mail is deferred: %s",
 	                                 json_get_flag(missing, "more") ? "At least " : "", (long long)count,
 	                                 count == 1 ? " has" : "s have",
@@ -50,7 +50,7 @@ static void judge_sending(struct health *h, const struct health_daemon *d)
 			is_user ? "If the account is stolen, run: roost user lock NAME. If the mail is wanted, raise the limit with roost user limit."
 				: "Find the senders with roost trace, and lock stolen accounts. If the mail is wanted, raise the limit with roost domain limit.";
 
-		health_add(h, (struct health_problem){ HEALTH_WARNING, "sending_limited", name, text, advice });
+		health_add(h, (struct health_finding){ HEALTH_WARNING, PROBLEM_sending_limited, name, text, advice });
 	}
 }
 
@@ -60,7 +60,7 @@ static void judge_audit_events(struct health *h, struct health_daemon *d)
 
 	if (failing_s >= OUTDATED_S && json_get_flag(json_object_get(d->page, "registry"), "current"))
 		health_blame(
-			h, d, HEALTH_WARNING, "audit_delayed",
+			h, d, HEALTH_WARNING, PROBLEM_audit_delayed,
 			health_say(h, "%s has been unable to write to the audit log for %s", health_name(h, d),
 		                   health_duration(h, failing_s)),
 			"Its events wait in memory, and are lost if it stops. Check the disk and the log of the mupdate server.");
@@ -77,15 +77,15 @@ static void judge_restriction(struct health *h, const struct health_daemon *d)
 	if (names[0] == '\0')
 		return;
 	if (!json_get_flag(wall, "in_force"))
-		health_add(h, (struct health_problem){
-				      HEALTH_NOTICE, "restriction_awaited", "murder",
+		health_add(h, (struct health_finding){
+				      HEALTH_NOTICE, PROBLEM_restriction_awaited, "murder",
 				      health_say(h, "restrict_backends is not in force yet, and waits for %s", names),
 				      advice });
 	else
 		health_add(
 			h,
-			(struct health_problem){
-				HEALTH_WARNING, "restriction_differs", "murder",
+			(struct health_finding){
+				HEALTH_WARNING, PROBLEM_restriction_differs, "murder",
 				json_get_flag(wall, "configured")
 					? health_say(
 						  h,
@@ -98,7 +98,7 @@ static void judge_restriction(struct health *h, const struct health_daemon *d)
 static void blame_newer_records(struct health *h, struct health_daemon *d)
 {
 	health_blame(
-		h, d, HEALTH_WARNING, "accounts_ahead",
+		h, d, HEALTH_WARNING, PROBLEM_accounts_ahead,
 		health_say(
 			h,
 			"%s has newer accounts than the directory, which restrict_backends does not accept from a backend",
@@ -131,21 +131,21 @@ void judge_registry(struct health *h, struct health_daemon *d)
 	}
 	/* A full disk under a member's store has its own problem. */
 	if (problem[0] != '\0' && json_object_get(d->page, "no_room") == NULL)
-		health_blame(h, d, HEALTH_WARNING, "accounts_outdated",
+		health_blame(h, d, HEALTH_WARNING, PROBLEM_accounts_outdated,
 		             health_say(h, "%s cannot store its copy of the accounts: %s", health_name(h, d), problem),
 		             health_say(h, "%s. Free space in its configdirectory, or raise index_map_size. %s", effect,
 		                        json_get_flag(copy, "temporary")
 		                                ? "Then restart it, because it opens that copy only at its start."
 		                                : "Restart it if this warning stays."));
 	else if (problem[0] == '\0' && stalled_s >= STALLED_S && json_get_flag(copy, "in_memory"))
-		health_blame(h, d, HEALTH_WARNING, "accounts_outdated",
+		health_blame(h, d, HEALTH_WARNING, PROBLEM_accounts_outdated,
 		             health_say(h, "%s has kept changes of the accounts only in memory for %s",
 		                        health_name(h, d), health_duration(h, stalled_s)),
 		             health_say(h, "Check the disk of its configdirectory. Logins and deliveries continue%s.",
 		                        d->role == HEALTH_FRONTEND ? ", but its API may be unavailable" : ""));
 	else if (problem[0] == '\0' && stalled_s >= STALLED_S)
 		health_blame(
-			h, d, HEALTH_WARNING, "accounts_outdated",
+			h, d, HEALTH_WARNING, PROBLEM_accounts_outdated,
 			health_say(h, "%s is behind: it has not stored changes of the accounts for %s",
 		                   health_name(h, d), health_duration(h, stalled_s)),
 			health_say(
@@ -153,7 +153,7 @@ void judge_registry(struct health *h, struct health_daemon *d)
 				"%s. Check the disk of its configdirectory. It catches up automatically when the disk responds.",
 				effect));
 	else if (problem[0] == '\0' && outdated_s >= OUTDATED_S && d->role != HEALTH_MUPDATE && health_has_directory(d))
-		health_blame(h, d, HEALTH_WARNING, "accounts_outdated",
+		health_blame(h, d, HEALTH_WARNING, PROBLEM_accounts_outdated,
 		             health_say(h, "%s has been unable to update its copy of the accounts for %s",
 		                        health_name(h, d), health_duration(h, outdated_s)),
 		             health_say(h, "%s. The event registry.sync.failed in its log has the cause.", effect));
@@ -178,8 +178,8 @@ void judge_awaited_accounts(struct health *h)
 	const char *servers = awaited_servers(h);
 
 	if (servers[0] != '\0')
-		health_add(h, (struct health_problem){
-				      HEALTH_NOTICE, "accounts_awaited", "murder",
+		health_add(h, (struct health_finding){
+				      HEALTH_NOTICE, PROBLEM_accounts_awaited, "murder",
 				      health_say(h, "The cluster has no accounts yet, and waits for %s", servers),
 				      "Start all their members. If they have lost their disks, restore them first." });
 }
@@ -252,7 +252,7 @@ void judge_naming(struct health *h)
 	if (g.unknown[0] != '\0')
 		advice = health_say(h, "%s A change also waits for %s, whose rules cannot be read now.", advice,
 		                    g.unknown);
-	health_add(h, (struct health_problem){ HEALTH_WARNING, "naming_differs", "murder", text, advice });
+	health_add(h, (struct health_finding){ HEALTH_WARNING, PROBLEM_naming_differs, "murder", text, advice });
 }
 
 static const char *daemons_that_expose_admins(struct health *h)
@@ -277,7 +277,7 @@ static void add_exposed_admins(struct health *h, const char *subject, const char
 		"account without mail. Also close the folders that their client has created: roost acl list --shared.",
 		daemons);
 
-	health_add(h, (struct health_problem){ HEALTH_WARNING, "admin_mail_exposed", subject, text, advice });
+	health_add(h, (struct health_finding){ HEALTH_WARNING, PROBLEM_admin_mail_exposed, subject, text, advice });
 }
 
 void judge_domain_admins(struct health *h)

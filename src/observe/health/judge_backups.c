@@ -10,29 +10,30 @@ static void judge_cluster_backup(struct health *h, struct health_server *s, cons
 
 	if (test_error[0] != '\0')
 		health_blame_server(
-			h, s, HEALTH_WARNING, "backup_test_failed",
+			h, s, HEALTH_WARNING, PROBLEM_backup_test_failed,
 			health_say(h, "the backup of %s has failed its last test: %s", s->name, test_error),
 			"Remove the cause, or replace damaged data with roost backup. Then run roost backup --test.");
 	else if (damage[0] != '\0')
 		health_blame_server(
-			h, s, HEALTH_WARNING, "backup_damaged",
+			h, s, HEALTH_WARNING, PROBLEM_backup_damaged,
 			health_say(h, "some earlier backups of %s are damaged: %s", s->name, damage),
 			"roost backup --list shows them as not complete, and new backups do not rely on them. "
 			"Check the storage, and run roost backup --test.");
 	else if (json_get_flag(page, "backup_test_overdue"))
-		health_blame_server(h, s, HEALTH_WARNING, "backup_test_overdue",
+		health_blame_server(h, s, HEALTH_WARNING, PROBLEM_backup_test_overdue,
 		                    health_say(h, "the restore test of the backup of %s is overdue", s->name),
 		                    "Run roost backup --test. Check the members' versions, their clocks, and their "
 		                    "roost-backup processes.");
 	if (error[0] != '\0')
 		health_blame_server(
-			h, s, HEALTH_WARNING, "backup_failed",
+			h, s, HEALTH_WARNING, PROBLEM_backup_failed,
 			health_say(h, "the last backup of %s has failed: %s", s->name, error),
 			"Remove the cause, and run roost backup. If the storage is full, enlarge it or lower "
 			"backup_keep_s.");
 	else if (json_get_flag(page, "backup_overdue"))
 		health_blame_server(
-			h, s, HEALTH_WARNING, "backup_overdue", health_say(h, "the backup of %s is overdue", s->name),
+			h, s, HEALTH_WARNING, PROBLEM_backup_overdue,
+			health_say(h, "the backup of %s is overdue", s->name),
 			"A first backup can take long. Otherwise, check the members' clocks, and their roost-backup processes.");
 }
 
@@ -47,23 +48,23 @@ static void judge_backup_directory(struct health *h, struct health_server *s, co
 	                   s->name);
 
 	if (error[0] != '\0')
-		health_blame_server(h, s, HEALTH_WARNING, "backup_failed",
+		health_blame_server(h, s, HEALTH_WARNING, PROBLEM_backup_failed,
 		                    health_say(h, "%s has failed: %s", name, error),
 		                    health_say(h, "Remove the cause, and run roost backup DIR there. %s", retire));
 	else if (json_get_flag(d, "is_overdue"))
-		health_blame_server(h, s, HEALTH_WARNING, "backup_overdue", health_say(h, "%s is overdue", name),
+		health_blame_server(h, s, HEALTH_WARNING, PROBLEM_backup_overdue, health_say(h, "%s is overdue", name),
 		                    health_say(h, "Check its timer and that host's clock. %s", retire));
 	if (damage[0] != '\0')
 		health_blame_server(
-			h, s, HEALTH_WARNING, "backup_damaged", health_say(h, "%s is damaged: %s", name, damage),
+			h, s, HEALTH_WARNING, PROBLEM_backup_damaged, health_say(h, "%s is damaged: %s", name, damage),
 			"Check the disk, and run roost backup DIR --check there. Move away the full backups that "
 			"roost backup --verify DIR names, and verify again.");
 	if (test_error[0] != '\0')
-		health_blame_server(h, s, HEALTH_WARNING, "backup_test_failed",
+		health_blame_server(h, s, HEALTH_WARNING, PROBLEM_backup_test_failed,
 		                    health_say(h, "%s has failed its last test: %s", name, test_error),
 		                    "Remove the cause, and run roost backup --test DIR there.");
 	else if (json_get_flag(d, "is_test_overdue"))
-		health_blame_server(h, s, HEALTH_WARNING, "backup_test_overdue",
+		health_blame_server(h, s, HEALTH_WARNING, PROBLEM_backup_test_overdue,
 		                    health_say(h, "the restore test of %s is overdue", name),
 		                    "Run roost backup --test DIR there, and check the log of its timer.");
 }
@@ -80,12 +81,12 @@ static void judge_backup_copy(struct health *h, struct health_server *s, const c
 	HEALTH_EACH (server, h->servers, h->server_count) {
 		HEALTH_EACH (m, server->members, server->count) {
 			if (strcmp(m->name, holder) == 0) {
-				health_blame(h, m, HEALTH_WARNING, "backup_copy_incomplete", text, advice);
+				health_blame(h, m, HEALTH_WARNING, PROBLEM_backup_copy_incomplete, text, advice);
 				return;
 			}
 		}
 	}
-	health_blame_server(h, s, HEALTH_WARNING, "backup_copy_incomplete", text, advice);
+	health_blame_server(h, s, HEALTH_WARNING, PROBLEM_backup_copy_incomplete, text, advice);
 }
 
 void judge_backups(struct health *h, struct health_server *s, const json_t *page)
@@ -99,15 +100,15 @@ void judge_backups(struct health *h, struct health_server *s, const json_t *page
 		judge_backup_copy(h, s, holder, json_get_text(copies, holder));
 	if (json_get_flag(page, "backup_key_unconfirmed"))
 		health_blame_server(
-			h, s, HEALTH_WARNING, "backup_key_unconfirmed",
+			h, s, HEALTH_WARNING, PROBLEM_backup_key_unconfirmed,
 			health_say(h, "no copy of the key for the backups of %s has been confirmed", s->name),
 			"Without the key, nobody can read them. Copy archive_key_file to a safe place outside the cluster, and "
 			"give that copy to: roost backup --confirm-key -");
 	if (json_get_flag(page, "recovery_key_unconfirmed"))
 		health_add(
 			h,
-			(struct health_problem){
-				HEALTH_WARNING, "recovery_key_unconfirmed", "murder",
+			(struct health_finding){
+				HEALTH_WARNING, PROBLEM_recovery_key_unconfirmed, "murder",
 				"No copy of the recovery key has been confirmed",
 				"Without it, the hosts' files cannot be restored. Setup keeps it in /etc/roost/setup/private/recovery.key. Copy it to a safe "
 				"place outside the cluster, and give that copy to: roost backup --confirm-key -" });

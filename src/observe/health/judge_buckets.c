@@ -15,13 +15,13 @@ static void judge_server_buckets(struct health *h, struct health_server *s)
 		has_versions = has_versions || json_get_flag(json_object_get(m->page, "archive"), "keeps_versions");
 	if (has_versions)
 		health_blame_server(
-			h, s, HEALTH_NOTICE, "archive_keeps_versions",
+			h, s, HEALTH_NOTICE, PROBLEM_archive_keeps_versions,
 			health_say(h, "the archive of %s keeps old versions, so purged mail stays in its bucket",
 		                   s->name),
 			VERSIONS_ADVICE);
 	if (json_get_flag(page, "backup_keeps_versions"))
 		health_blame_server(
-			h, s, HEALTH_NOTICE, "backup_keeps_versions",
+			h, s, HEALTH_NOTICE, PROBLEM_backup_keeps_versions,
 			health_say(
 				h,
 				"the bucket with the backups of %s keeps old versions, so expired backups stay in it",
@@ -29,7 +29,7 @@ static void judge_server_buckets(struct health *h, struct health_server *s)
 			VERSIONS_ADVICE);
 	if (offline > 0)
 		health_blame_server(
-			h, s, HEALTH_WARNING, "backup_offline",
+			h, s, HEALTH_WARNING, PROBLEM_backup_offline,
 			health_say(h, "%lld objects of the backups of %s were found in an offline storage class",
 		                   offline, s->name),
 			"Remove the bucket's lifecycle rule that moves them. Each backup uploads those that it needs again. Earlier "

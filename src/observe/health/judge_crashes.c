@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "health_private.h"
+#include "released_texts.h"
 
 #define CRASH_WARNS_S 3600
 
@@ -25,15 +26,16 @@ static void judge_suspect(struct health *h, const json_t *s, int64_t now)
 	const char *last = health_say(h, "%s crashed %s ago (%s%s)", daemon, health_duration(h, age_s),
 	                              json_get_text(s, "cause"),
 	                              count > 1 ? health_say(h, ", %lld crashes in all", count) : "");
-	struct health_problem p = { HEALTH_WARNING, "daemon_crashed", health_say(h, "%s", id[0] != '\0' ? id : daemon),
-		                    last, "" };
+	struct health_finding p = { HEALTH_WARNING, PROBLEM_daemon_crashed,
+		                    health_say(h, "%s", id[0] != '\0' ? id : daemon), last, "" };
 
 	if (json_get_flag(s, "left_out")) {
-		p.kind = "input_left_out";
+		p.kind = PROBLEM_input_left_out;
 		p.text = health_say(h, "The %s is left out: %s", describe_suspect(h, s), last);
 		p.advice = health_say(h, "Report this bug. When it is fixed, run: roost crash retry %s", retry);
 	} else {
-		const bool was_signalled = strcmp(json_get_text(s, "cause"), "signal from outside") == 0;
+		const bool was_signalled = released_text_is(bytes_of(json_get_text(s, "cause")),
+		                                            RELEASED_SIGNAL_FROM_OUTSIDE);
 
 		p.severity = age_s < CRASH_WARNS_S ? HEALTH_WARNING : HEALTH_NOTICE;
 		if (id[0] != '\0')
@@ -49,15 +51,14 @@ static void judge_suspect(struct health *h, const json_t *s, int64_t now)
 static void judge_exit_of(struct health *h, struct health_daemon *m, const json_t *exits)
 {
 	const char *why = json_get_text(json_object_get(exits, m->name), "why");
-	const char *advice = "A restart will not help until the cause of its exit is removed.";
+	struct health_problem *down;
 
 	if (m->role != HEALTH_MEMBER || m->life != HEALTH_DOWN || why[0] == '\0')
 		return;
-	HEALTH_EACH (p, h->problems, h->problem_count) {
-		if (strcmp(p->kind, "member_down") == 0 && strcmp(p->subject, health_name(h, m)) == 0)
-			p->advice = advice;
-	}
-	health_blame(h, m, HEALTH_WARNING, "member_exited", health_say(h, "%s has exited: %s", m->name, why),
+	down = health_find(h, PROBLEM_member_down, health_name(h, m));
+	if (down != NULL)
+		down->advice = "A restart will not help until the cause of its exit is removed.";
+	health_blame(h, m, HEALTH_WARNING, PROBLEM_member_exited, health_say(h, "%s has exited: %s", m->name, why),
 	             health_say(h, "Correct this on %s, and then start it.", health_host(h, m)));
 }
 

@@ -26,7 +26,7 @@ static void judge_wrong_certificates(struct health *h, struct health_daemon *f, 
 			                              colon + 1, json_get_text(port, "name")));
 	}
 	if (list[0] != '\0')
-		health_blame(h, f, HEALTH_WARNING, "certificate_differs",
+		health_blame(h, f, HEALTH_WARNING, PROBLEM_certificate_differs,
 		             health_say(h, "Programs on %s present another certificate than the frontend %s: %s",
 		                        health_host(h, f), f->name, list),
 		             "Run `roost setup` there. It keeps a certificate that you have given to a program, so "
@@ -51,11 +51,12 @@ static void judge_failed_renewal(struct health *h, struct health_daemon *f, cons
 	const char *name = json_get_text(failure, "name");
 
 	health_raise(&f->severity, HEALTH_WARNING);
-	health_add(h, (struct health_problem){
-			      HEALTH_WARNING, "certificate_renewal_failed", health_say(h, "%s of %s", name, f->name),
-			      health_say(h, "The public certificate %s was not renewed on %s (%s): %s", name,
-	                                 health_host(h, f), f->name, json_get_text(failure, "why")),
-			      renewal_advice(h, failure) });
+	health_add(h,
+	           (struct health_finding){ HEALTH_WARNING, PROBLEM_certificate_renewal_failed,
+	                                    health_say(h, "%s of %s", name, f->name),
+	                                    health_say(h, "The public certificate %s was not renewed on %s (%s): %s",
+	                                               name, health_host(h, f), f->name, json_get_text(failure, "why")),
+	                                    renewal_advice(h, failure) });
 }
 
 void judge_host_certificates(struct health *h, struct health_daemon *f, const json_t *path)

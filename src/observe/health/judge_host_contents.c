@@ -84,7 +84,7 @@ static void judge_reach_of_backups(struct health *h, struct health_server *s)
 	}
 	if (s->are_backups_out_of_reach && down[0] != '\0')
 		health_blame_server(
-			h, s, HEALTH_WARNING, "backups_unreachable",
+			h, s, HEALTH_WARNING, PROBLEM_backups_unreachable,
 			health_say(h, "The backups of %s are out of reach without %s, and no new ones are made",
 		                   s->name, down),
 			health_say(h,
@@ -127,14 +127,14 @@ static void judge_frontend_of_host(struct health *h, struct health_host *host)
 			own = f;
 	}
 	if (own == NULL && health_roster_is_complete(h))
-		health_blame_host(h, host, HEALTH_WARNING, "host_lacks_frontend",
+		health_blame_host(h, host, HEALTH_WARNING, PROBLEM_host_lacks_frontend,
 		                  health_say(h,
 		                             "The frontend %s of the host %s has not connected to the mupdate server",
 		                             host->frontend, host->name),
 		                  "Run `systemctl start roost-frontend` on that host, or read the frontend's log.");
 	if (own != NULL && own->page != NULL && certificate_for_clients(own) == NULL && other != NULL)
 		health_blame_host(
-			h, host, HEALTH_WARNING, "host_lacks_certificate",
+			h, host, HEALTH_WARNING, PROBLEM_host_lacks_certificate,
 			health_say(h, "The host %s has no public certificate for %s, unlike %s, so clients refuse it",
 		                   host->name, json_get_text(h->plan, "public_name"), other->name),
 			"If it does not arrive within a few minutes, run `roost setup` on that host, and read "
@@ -153,7 +153,7 @@ void judge_host_contents(struct health *h)
 		if (host->frontend[0] != '\0')
 			judge_frontend_of_host(h, host);
 		if (missing[0] != '\0' && !has_incomplete_copy(h, host))
-			health_blame_host(h, host, HEALTH_WARNING, "host_lacks_backups",
+			health_blame_host(h, host, HEALTH_WARNING, PROBLEM_host_lacks_backups,
 			                  health_say(h, "The host %s has no backup of %s yet", host->name, missing),
 			                  "When its members are in sync, run: roost backup");
 	}

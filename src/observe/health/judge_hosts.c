@@ -46,10 +46,10 @@ static void report_group(struct health *h, const struct certificate_group *g, co
 	}
 	text = health_say(h, "certificate%s of %s %s", g->count > 1 ? "s" : "", g->names, state);
 	if (effect != NULL)
-		health_add(h, (struct health_problem){ HEALTH_CRITICAL, "certificate_invalid", g->names,
+		health_add(h, (struct health_finding){ HEALTH_CRITICAL, PROBLEM_certificate_invalid, g->names,
 		                                       health_say(h, "%s: the %s", effect, text), advice });
 	else
-		health_add(h, (struct health_problem){ HEALTH_WARNING, "certificate_expiring", g->names,
+		health_add(h, (struct health_finding){ HEALTH_WARNING, PROBLEM_certificate_expiring, g->names,
 		                                       health_say(h, "The %s", text), advice });
 }
 
@@ -57,7 +57,7 @@ static void judge_public_certificate(struct health *h, struct health_daemon *d, 
 {
 	const int64_t now = health_number(d->page, "time") - d->ahead_s, end = health_number(c, "not_after");
 	const bool is_valid = health_certificate_is_valid(health_number(c, "not_before"), end, now);
-	struct health_problem p = { HEALTH_WARNING, "certificate_expiring", .advice = RENEW_PUBLIC };
+	struct health_finding p = { HEALTH_WARNING, PROBLEM_certificate_expiring, .advice = RENEW_PUBLIC };
 	const char *state = "is not valid yet";
 
 	if (is_valid && !json_get_flag(c, "expires_soon"))
@@ -66,10 +66,13 @@ static void judge_public_certificate(struct health *h, struct health_daemon *d, 
 		state = health_say(h, is_valid ? "will expire in %s" : "expired %s ago", health_duration(h, end - now));
 	p.subject = health_say(h, "%s of %s", json_get_text(c, "name"), health_name(h, d));
 	p.text = health_say(h, "The public certificate %s %s", p.subject, state);
+	if (!is_valid) /* clients that use its name refuse it */
+		h->effects |= USERS_PERHAPS;
 	if (!is_valid && json_get_flag(c, "default")) {
 		p.severity = HEALTH_CRITICAL;
-		p.kind = "certificate_invalid";
+		p.kind = PROBLEM_certificate_invalid;
 		p.text = health_say(h, "Users are locked out: the public certificate %s %s", p.subject, state);
+		h->effects |= USERS_SOME;
 	}
 	health_raise(&d->severity, p.severity);
 	health_add(h, p);
@@ -86,7 +89,7 @@ static void judge_public_certificates(struct health *h, struct health_daemon *d)
 /* A CA that lasts as long as the daemon's own certificate is not the first thing to renew. */
 static void judge_authorities(struct health *h)
 {
-	struct health_problem p = { HEALTH_WARNING, "certificate_expiring", "",
+	struct health_finding p = { HEALTH_WARNING, PROBLEM_certificate_expiring, "",
 		                    .advice = "Replace the CA, as certificates.md describes. Renewing the hosts' "
 		                              "certificates does not help." };
 	int64_t least_s = HEALTH_AUTHORITY_SOON_S;
@@ -102,7 +105,7 @@ static void judge_authorities(struct health *h)
 		p.subject = health_join(h, p.subject, health_name(h, d));
 		if (left_s <= 0 && json_get_flag(c, "needed")) {
 			p.severity = HEALTH_CRITICAL;
-			p.kind = "certificate_invalid";
+			p.kind = PROBLEM_certificate_invalid;
 		}
 		health_raise(&d->severity, p.severity);
 	}
@@ -128,6 +131,8 @@ void judge_certificates(struct health *h)
 			add_to_group(h, c.is_invalid ? &unused : &soon, d, HEALTH_WARNING);
 		judge_public_certificates(h, d);
 	}
+	if (for_users.count > 0)
+		h->effects |= for_users.count == h->frontend_count ? USERS_UNSERVED : USERS_SOME;
 	report_group(h, &for_users, "Users are locked out");
 	report_group(h, &for_daemons, "Other daemons are locked out");
 	report_group(h, &for_tools, "Commands and MTAs are locked out");
@@ -156,7 +161,7 @@ static void judge_disks(struct health *h, struct health_daemon *d)
 		if (health_free_percent(disk) >= DISK_LOW_PERCENT || health_number(disk, "free") >= DISK_PLENTY_BYTES ||
 		    is_part_of(disk, json_array_get(disks, 0)))
 			continue;
-		health_blame(h, d, HEALTH_WARNING, "disk_low",
+		health_blame(h, d, HEALTH_WARNING, PROBLEM_disk_low,
 		             health_say(h, "%s has only %s of its disk free", health_name(h, d),
 		                        health_disk_text(h, disk)),
 		             health_say(h, "Enlarge the disk of %s, or make room on it.", json_get_text(disk, "path")));
@@ -174,7 +179,7 @@ static void judge_reloads(struct health *h, struct health_daemon *d)
 	}
 	if (list[0] != '\0')
 		health_blame(
-			h, d, HEALTH_WARNING, "reload_refused",
+			h, d, HEALTH_WARNING, PROBLEM_reload_refused,
 			health_say(h, "%s could not reload its %s", health_name(h, d), list),
 			"It uses the previous version, and may not start again. Its log and roost config check "
 			"show the error. Correct it, then reload the daemon (SIGHUP). A path outside its sandbox needs a restart.");
@@ -188,7 +193,7 @@ static void judge_lookups(struct health *h, struct health_daemon *d)
 
 	if (health_number(failed, "count") > 0)
 		health_blame(
-			h, d, refuses_logins ? HEALTH_CRITICAL : HEALTH_WARNING, "lookup_failed",
+			h, d, refuses_logins ? HEALTH_CRITICAL : HEALTH_WARNING, PROBLEM_lookup_failed,
 			health_say(h, "Lookups of %s in %s fail: %s", health_name(h, d),
 		                   json_get_text(failed, "source"), json_get_text(failed, "why")),
 			is_about_accounts
@@ -210,7 +215,7 @@ static void judge_unlisted_daemon(struct health *h, struct health_daemon *d)
 
 	if (refused != NULL)
 		health_blame(
-			h, d, HEALTH_WARNING, "daemon_unlisted",
+			h, d, HEALTH_WARNING, PROBLEM_daemon_unlisted,
 			health_say(h, "%s refuses %s%s from %s, which is not in its privileged_networks",
 		                   health_name(h, d), account[0] != '\0' ? "the account " : "repeated connections",
 		                   account, json_get_text(refused, "address")),
@@ -223,7 +228,7 @@ static void judge_libraries(struct health *h, struct health_daemon *d)
 	const char *problem = json_get_text(d->page, "missing_library");
 
 	if (problem[0] != '\0')
-		health_blame(h, d, HEALTH_WARNING, "library_missing",
+		health_blame(h, d, HEALTH_WARNING, PROBLEM_library_missing,
 		             health_say(h, "%s cannot load a library that it needs: %s", health_name(h, d), problem),
 		             "Install the library. If it has just been upgraded, restart the daemon.");
 }
@@ -235,12 +240,12 @@ static void judge_sandbox(struct health *h, struct health_daemon *d)
 
 	if (missing[0] != '\0')
 		health_blame(
-			h, d, HEALTH_WARNING, "sandbox_incomplete",
+			h, d, HEALTH_WARNING, PROBLEM_sandbox_incomplete,
 			health_say(h, "The sandbox of %s is incomplete: %s", health_name(h, d), missing),
 			"Use Linux 5.19 or later with seccomp and Landlock, and let the container or unit use them. "
 			"Or set `sandbox: no` there.");
 	if (json_get_flag(sandbox, "launcher_lost"))
-		health_blame(h, d, HEALTH_WARNING, "launcher_lost",
+		health_blame(h, d, HEALTH_WARNING, PROBLEM_launcher_lost,
 		             health_say(h, "%s cannot start other programs, because its launcher has ended",
 		                        health_name(h, d)),
 		             "Restart the daemon.");
@@ -254,7 +259,8 @@ static void judge_push_services(struct health *h, struct health_daemon *d)
 
 	if (refused == NULL)
 		return;
-	health_blame(h, d, json_get_flag(refused, "several_users") ? HEALTH_WARNING : HEALTH_NOTICE, "push_refused",
+	health_blame(h, d, json_get_flag(refused, "several_users") ? HEALTH_WARNING : HEALTH_NOTICE,
+	             PROBLEM_push_refused,
 	             health_say(h, "Push messages from %s to %s keep failing %s", health_name(h, d),
 	                        json_get_text(refused, "origin"),
 	                        status != 0 ? health_say(h, "with the status %u", status) : "without a response"),
@@ -273,7 +279,7 @@ static void judge_ports(struct health *h, struct health_daemon *d)
 		limit = json_get_text(full, port);
 	}
 	if (limit[0] != '\0')
-		health_blame(h, d, HEALTH_CRITICAL, "connections_full",
+		health_blame(h, d, HEALTH_CRITICAL, PROBLEM_connections_full,
 		             health_say(h, "%s has no room for new connections at %s", health_name(h, d), ports),
 		             health_say(h, "Raise %s there. roost session list shows who is connected.", limit));
 }
@@ -301,9 +307,9 @@ static void judge_background_jobs(struct health *h, struct health_daemon *d)
 	text = health_say(h, "%s cannot finish its background work: %s",
 	                  server != NULL ? server->name : health_name(h, d), list);
 	if (server != NULL)
-		health_blame_server(h, server, HEALTH_WARNING, "background_delayed", text, advice);
+		health_blame_server(h, server, HEALTH_WARNING, PROBLEM_background_delayed, text, advice);
 	else
-		health_blame(h, d, HEALTH_WARNING, "background_delayed", text, advice);
+		health_blame(h, d, HEALTH_WARNING, PROBLEM_background_delayed, text, advice);
 }
 
 void judge_process(struct health *h, struct health_daemon *d)
@@ -327,17 +333,17 @@ static void judge_host(struct health *h, struct health_daemon *d)
 	judge_disks(h, d);
 	if (llabs(d->ahead_s) > CLOCK_OFF_S)
 		health_blame(
-			h, d, HEALTH_WARNING, "clock_differs",
+			h, d, HEALTH_WARNING, PROBLEM_clock_differs,
 			health_say(h, "The clock of %s is %s %s the others", name, health_duration(h, d->ahead_s),
 		                   d->ahead_s > 0 ? "ahead of" : "behind"),
 			"Turn on NTP there: timedatectl set-ntp true. Dates of mail, tokens and certificates need it.");
 	if (json_get_text(d->page, "clock_doubt")[0] != '\0')
-		health_blame(h, d, HEALTH_WARNING, "expiry_waits",
+		health_blame(h, d, HEALTH_WARNING, PROBLEM_expiry_waits,
 		             health_say(h, "Expiry, erasure and pruning wait on %s, because its clock %s", name,
 		                        json_get_text(d->page, "clock_doubt")),
 		             "Correct the wrong clock. If the time is right already, run roost clock confirm.");
 	if (d->is_stopping)
-		health_blame(h, d, HEALTH_NOTICE, "draining",
+		health_blame(h, d, HEALTH_NOTICE, PROBLEM_draining,
 		             health_say(h, "%s is stopping, and waits for its sessions to end", name),
 		             "No action is needed: it exits automatically.");
 }
@@ -359,12 +365,12 @@ static void judge_versions(struct health *h)
 		                  d->name, health_version(h, d));
 		if (accounts[0] != '\0')
 			text = health_say(h, "%s. %s", text, accounts);
-		health_add(h, (struct health_problem){ HEALTH_NOTICE, "versions_differ", "murder", text,
+		health_add(h, (struct health_finding){ HEALTH_NOTICE, PROBLEM_versions_differ, "murder", text,
 		                                       "Finish the upgrade. They work together meanwhile." });
 		return;
 	}
 	if (accounts[0] != '\0')
-		health_add(h, (struct health_problem){ HEALTH_NOTICE, "versions_differ", "murder", accounts,
+		health_add(h, (struct health_finding){ HEALTH_NOTICE, PROBLEM_versions_differ, "murder", accounts,
 		                                       "Upgrade and start these daemons." });
 }
 
@@ -379,7 +385,7 @@ static void judge_saved_files(struct health *h)
 			continue;
 		text = health_say(h, "the files of %s were not backed up: %s",
 		                  json_get_text(page, "backup_files_daemon"), error);
-		health_add(h, (struct health_problem){ HEALTH_WARNING, "backup_files_failed", "murder", text,
+		health_add(h, (struct health_finding){ HEALTH_WARNING, PROBLEM_backup_files_failed, "murder", text,
 		                                       "Remove the cause on that host, and run roost backup." });
 		return;
 	}
@@ -395,18 +401,18 @@ static void judge_alerts(struct health *h)
 		if (mail[0] != '\0')
 			health_add(
 				h,
-				(struct health_problem){
-					HEALTH_WARNING, "alert_unsent", "murder",
+				(struct health_finding){
+					HEALTH_WARNING, PROBLEM_alert_unsent, "murder",
 					health_say(h, "%s cannot send an alert: %s", health_name(h, d), mail),
 					"It is tried again. Check the MTA and alert_to, then run on that host: roost test-alert" });
 		if (ping[0] != '\0')
-			health_add(h, (struct health_problem){
-					      HEALTH_WARNING, "alert_ping_failed", "murder",
+			health_add(h, (struct health_finding){
+					      HEALTH_WARNING, PROBLEM_alert_ping_failed, "murder",
 					      health_say(h, "The request of %s to alert_ping_url fails: %s",
 			                                 health_name(h, d), ping),
 					      "Check the URL, and whether that host can reach it." });
 		if (json_get_flag(alerts, "overdue"))
-			health_blame(h, d, HEALTH_WARNING, "alerts_overdue",
+			health_blame(h, d, HEALTH_WARNING, PROBLEM_alerts_overdue,
 			             health_say(h, "%s has stopped checking for alerts", health_name(h, d)),
 			             "Check the disk of its configdirectory, then restart it.");
 	}
@@ -415,8 +421,8 @@ static void judge_alerts(struct health *h)
 static void blame_bounce(struct health *h, const json_t *bounce)
 {
 	const char *to = json_get_text(bounce, "to");
-	struct health_problem p = {
-		HEALTH_WARNING, "alert_bounced", to,
+	struct health_finding p = {
+		HEALTH_WARNING, PROBLEM_alert_bounced, to,
 		.advice =
 			"Check that address, and the sender's domain with `roost dns --check`. Then run `roost test-alert`, "
 			"which ends this warning unless its mail bounces too."

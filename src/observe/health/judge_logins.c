@@ -31,7 +31,7 @@ static void judge_ticket_keys(struct health *h, struct health_daemon *login)
 	}
 	if (members[0] != '\0')
 		health_blame(
-			h, login, HEALTH_CRITICAL, "ticket_key_differs",
+			h, login, HEALTH_CRITICAL, PROBLEM_ticket_key_differs,
 			health_say(h, "The tickets of %s are not valid at %s", login->name, members),
 			"Users cannot open their mail there. Give these daemons the same ticket_key, set frontend_accounts on the backends, and reload them.");
 }
@@ -43,7 +43,7 @@ static void judge_mask_keys(struct health *h, const struct health_daemon *login)
 		if (d->role == HEALTH_MUPDATE && d->page != NULL &&
 		    !json_equal(first_ticket_key(d), first_ticket_key(login)))
 			health_blame(
-				h, d, HEALTH_WARNING, "ticket_key_differs",
+				h, d, HEALTH_WARNING, PROBLEM_ticket_key_differs,
 				health_say(h, "The ticket_key of %s does not begin with that of %s", health_name(h, d),
 			                   login->name),
 				"After a change of a password, old sessions may last until their tickets are renewed. Give both the same ticket_key, and reload them.");
@@ -62,7 +62,7 @@ static void judge_login_account(struct health *h, const struct health_daemon *fr
 		reason = why;
 	}
 	if (servers[0] != '\0')
-		health_blame(h, login, HEALTH_WARNING, "login_process_refused",
+		health_blame(h, login, HEALTH_WARNING, PROBLEM_login_process_refused,
 		             health_say(h, "%s cannot log in at %s", login->name, servers),
 		             health_say(h, "The API cannot manage the users there. Check its proxy_password. %s",
 		                        reason));
@@ -74,12 +74,12 @@ static void judge_silent_login_process(struct health *h, struct health_daemon *f
 
 	if (json_get_flag(page, "down"))
 		health_blame(
-			h, frontend, HEALTH_CRITICAL, "login_process_down",
+			h, frontend, HEALTH_CRITICAL, PROBLEM_login_process_down,
 			health_say(h, "Nobody can log in at %s: %s", frontend->name, silence),
 			"Open sessions and deliveries continue. Run `systemctl restart roost-login` on that host, and read its log.");
 	else
 		health_note_unchecked(
-			h, frontend, "login_process_slow",
+			h, frontend, PROBLEM_login_process_slow,
 			health_say(h, "The login process of %s has not sent its status in time, and was not checked",
 		                   frontend->name),
 			"Ask again in a few seconds.");
@@ -101,11 +101,30 @@ static void judge_refused_users(struct health *h, struct health_daemon *d)
 	}
 	if (addresses[0] != '\0')
 		health_blame(
-			h, d, HEALTH_WARNING, "logins_refused",
+			h, d, HEALTH_WARNING, PROBLEM_logins_refused,
 			health_say(h, "%s refuses known users at %s, after wrong passwords from there for %s",
 		                   health_name(h, d), addresses, users[0] != '\0' ? users : "other names"),
 			"Find the device that sends them; the log has login.attempt.refused. Application passwords and tokens "
 			"still work. If the address is webmail or a load balancer, add it to login_trusted_networks.");
+}
+
+static void judge_login_directory(struct health *h, const struct health_daemon *frontend, struct health_daemon *login)
+{
+	const char *text = health_say(h, "%s is not connected to the mupdate server", login->name);
+
+	if (json_object_get(json_object_get(frontend->page, "unmet"), "login_accounts") != NULL) {
+		health_blame(h, login, HEALTH_CRITICAL, PROBLEM_login_process_cut_off,
+		             health_say(h, "%s, and refuses logins because it lacks changes of the accounts", text),
+		             "Open sessions and deliveries continue. Check its log and its mupdate_password.");
+		return;
+	}
+	if (!health_has_directory(frontend) || json_get_flag(login->page, "directory"))
+		return;
+	if (health_number(json_object_get(login->page, "registry"), "outdated_s") < LOGIN_CUT_OFF_S)
+		return;
+	health_blame(
+		h, login, HEALTH_WARNING, PROBLEM_login_process_cut_off, text,
+		"Logins fail there after the next change of the accounts. Check its log and its mupdate_password.");
 }
 
 static void judge_login_process(struct health *h, struct health_daemon *frontend, json_t *page)
@@ -119,12 +138,7 @@ static void judge_login_process(struct health *h, struct health_daemon *frontend
 	judge_ticket_keys(h, &login);
 	judge_mask_keys(h, &login);
 	judge_login_account(h, frontend, &login);
-	if (health_has_directory(frontend) && !json_get_flag(page, "directory") &&
-	    health_number(json_object_get(page, "registry"), "outdated_s") >= LOGIN_CUT_OFF_S)
-		health_blame(
-			h, &login, HEALTH_WARNING, "login_process_cut_off",
-			health_say(h, "%s is not connected to the mupdate server", login.name),
-			"New users and passwords do not work there, and its API may accept old ones. Check its log and its mupdate_password.");
+	judge_login_directory(h, frontend, &login);
 	frontend->severity = login.severity;
 }
 
@@ -146,8 +160,8 @@ void judge_logins(struct health *h)
 	if (unseparated[0] != '\0')
 		health_add(
 			h,
-			(struct health_problem){
-				HEALTH_NOTICE, "not_separated", "murder",
+			(struct health_finding){
+				HEALTH_NOTICE, PROBLEM_not_separated, "murder",
 				health_say(h,
 		                           "These frontends hold the password hashes, and can open every mailbox: %s",
 		                           unseparated),

@@ -6,6 +6,8 @@
 
 #define POSTFIX_ADVICE \
 	"Run `postfix check` there, and read `journalctl -u 'postfix*' -u rspamd`. After an upgrade of Debian, run `roost setup`."
+/* Where a probe fails at one of these, mail may be rejected rather than deferred. */
+#define REJECTING_STAGES "incoming outgoing signing delivery"
 
 static const struct path_effect {
 	const char *part;
@@ -84,11 +86,11 @@ static void blame_program(struct health *h, struct health_daemon *f, const json_
 			addresses = health_join(h, addresses, json_get_text(other, "address"));
 	}
 	health_raise(&f->severity, e->severity);
-	health_add(h, (struct health_problem){ e->severity, "mail_program_down", health_say(h, "%s/%s", f->name, unit),
-	                                       health_say(h, "%s does not work on %s (%s): %s",
-	                                                  json_get_text(part, "title"), health_host(h, f), f->name,
-	                                                  e->effect),
-	                                       program_advice(h, part, addresses) });
+	health_add(h, (struct health_finding){
+			      e->severity, PROBLEM_mail_program_down, health_say(h, "%s/%s", f->name, unit),
+			      health_say(h, "%s does not work on %s (%s): %s", json_get_text(part, "title"),
+	                                 health_host(h, f), f->name, e->effect),
+			      program_advice(h, part, addresses) });
 }
 
 /* Otherwise the server has its problem already, or the failure is that of a former master. */
@@ -110,8 +112,10 @@ static void blame_stage(struct health *h, struct health_daemon *f, const json_t 
 	const struct path_effect *e = effect_of_part(part);
 	const char *server = json_get_text(part, "server");
 
+	if (bytes_has_word(BYTES_LIT(REJECTING_STAGES), bytes_of(e->part)))
+		h->effects |= MAIL_UNKNOWN;
 	health_raise(&f->severity, e->severity);
-	health_add(h, (struct health_problem){ e->severity, "mail_path_broken",
+	health_add(h, (struct health_finding){ e->severity, PROBLEM_mail_path_broken,
 	                                       health_say(h, "%s/%s%s%s", f->name, json_get_text(part, "name"),
 	                                                  server[0] != '\0' ? "/" : "", server),
 	                                       health_say(h, "%s %s%s%s %s (%s): %s", e->effect,
@@ -156,12 +160,12 @@ static void judge_path_of(struct health *h, struct health_daemon *f, const json_
 	const json_t *parts = json_object_get(path, "parts");
 
 	if (json_get_flag(path, "overdue"))
-		health_blame(h, f, HEALTH_WARNING, "mail_path_overdue",
+		health_blame(h, f, HEALTH_WARNING, PROBLEM_mail_path_overdue,
 		             health_say(h, "The mail path of %s has not been checked for %s", f->name,
 		                        health_duration(h, health_number(path, "age_s"))),
 		             "Read its log, and restart it if this lasts.");
 	else if (!judge_path_parts(h, f, parts) && strcmp(json_get_text(path, "state"), "passed") != 0)
-		health_note_unchecked(h, f, "mail_path_unproved",
+		health_note_unchecked(h, f, PROBLEM_mail_path_unproved,
 		                      health_say(h, "The mail path of %s is being checked", f->name),
 		                      health_say(h, "Ask again in a moment%s.", first_open_part(h, parts)));
 }

@@ -4,6 +4,7 @@
 
 #include "health_private.h"
 
+#define RELIEF_WARNED_S 1800 /* long enough for an alert */
 #define RELIEF_REPORTED_S 86400
 
 /* The worst comes first. */
@@ -11,40 +12,42 @@ static const struct outcome_rule {
 	const char *state;
 	enum health_severity severity;
 	bool is_delay;
-	const char *kind, *who, *verb;
-	const char *login_kind, *login_text;
+	enum problem_id kind;
+	const char *who, *verb;
+	enum problem_id login_kind;
+	const char *login_text;
 } outcome_rules[] = {
-	{ "failing", HEALTH_CRITICAL, false, "users_not_served", "The users", "have not been served", "logins_failing",
-	  "Logins have been failing" },
-	{ "partial", HEALTH_WARNING, false, "some_users_not_served", "Some users", "have not been served",
-	  "some_logins_failing", "Some logins have been failing" },
-	{ "slow", HEALTH_WARNING, true, "service_slow", "The users", "have been served slowly", "logins_slow",
-	  "Logins have been slow" },
+	{ "failing", HEALTH_CRITICAL, false, PROBLEM_users_not_served, "The users", "have not been served",
+	  PROBLEM_logins_failing, "Logins have been failing" },
+	{ "partial", HEALTH_WARNING, false, PROBLEM_some_users_not_served, "Some users", "have not been served",
+	  PROBLEM_some_logins_failing, "Some logins have been failing" },
+	{ "slow", HEALTH_WARNING, true, PROBLEM_service_slow, "The users", "have been served slowly",
+	  PROBLEM_logins_slow, "Logins have been slow" },
 };
 
 enum { EXPLAINS_FAILURES = 1, EXPLAINS_DELAYS = 2, EXPLAINS_LOGINS = 4, OF_ANY_COPY = 8, OF_ANY_SUBJECT = 16 };
 
 /* The likeliest comes first. This list only chooses the explanation; an effect is reported without one too. */
 static const struct known_cause {
-	const char *kind;
+	enum problem_id kind;
 	unsigned traits;
 } known_causes[] = {
-	{ "no_master", EXPLAINS_FAILURES | EXPLAINS_DELAYS },
-	{ "members_awaited", EXPLAINS_FAILURES },
-	{ "login_process_down", EXPLAINS_FAILURES | EXPLAINS_LOGINS },
-	{ "certificate_invalid", EXPLAINS_FAILURES },
-	{ "ticket_key_differs", EXPLAINS_FAILURES },
-	{ "frontend_isolated", EXPLAINS_FAILURES },
-	{ "store_failed", EXPLAINS_FAILURES },
-	{ "no_room", EXPLAINS_FAILURES },
-	{ "too_few_copies", EXPLAINS_FAILURES },
-	{ "connections_full", EXPLAINS_FAILURES },
-	{ "naming_differs", EXPLAINS_FAILURES | EXPLAINS_LOGINS | OF_ANY_SUBJECT },
-	{ "archive_unavailable", EXPLAINS_FAILURES | EXPLAINS_DELAYS },
-	{ "member_slow", EXPLAINS_FAILURES | EXPLAINS_DELAYS | OF_ANY_COPY },
-	{ "lookup_failed", EXPLAINS_LOGINS },
-	{ "accounts_outdated", EXPLAINS_LOGINS },
-	{ "login_process_cut_off", EXPLAINS_LOGINS },
+	{ PROBLEM_no_master, EXPLAINS_FAILURES | EXPLAINS_DELAYS },
+	{ PROBLEM_members_awaited, EXPLAINS_FAILURES },
+	{ PROBLEM_login_process_down, EXPLAINS_FAILURES | EXPLAINS_LOGINS },
+	{ PROBLEM_certificate_invalid, EXPLAINS_FAILURES },
+	{ PROBLEM_ticket_key_differs, EXPLAINS_FAILURES },
+	{ PROBLEM_frontend_isolated, EXPLAINS_FAILURES },
+	{ PROBLEM_store_failed, EXPLAINS_FAILURES },
+	{ PROBLEM_no_room, EXPLAINS_FAILURES },
+	{ PROBLEM_too_few_copies, EXPLAINS_FAILURES },
+	{ PROBLEM_connections_full, EXPLAINS_FAILURES },
+	{ PROBLEM_naming_differs, EXPLAINS_FAILURES | EXPLAINS_LOGINS | OF_ANY_SUBJECT },
+	{ PROBLEM_archive_unavailable, EXPLAINS_FAILURES | EXPLAINS_DELAYS },
+	{ PROBLEM_member_slow, EXPLAINS_FAILURES | EXPLAINS_DELAYS | OF_ANY_COPY },
+	{ PROBLEM_lookup_failed, EXPLAINS_LOGINS },
+	{ PROBLEM_accounts_outdated, EXPLAINS_LOGINS },
+	{ PROBLEM_login_process_cut_off, EXPLAINS_LOGINS },
 };
 
 /* The sum of the frontends' rows that have one state. */
@@ -54,7 +57,7 @@ struct user_effect {
 	const char *frontends, *services, *why;
 	int64_t since_s, users, mean_ms; /* the highest: a user may be in several rows */
 	struct health_requests requests;
-	bool is_refusing;
+	bool is_refusing, is_recurring, probe_fails;
 };
 
 /* LIST has names between commas and slashes, like a problem's subject. */
@@ -89,6 +92,26 @@ static bool has_outcome(const json_t *row, const struct health_server *s, const 
 	       strcmp(json_get_text(row, "state"), state) == 0;
 }
 
+/* On a quiet site, one user can be most of those who make requests. That says little about the others, unless the
+ * probes fail too. For logins, a user is an address, which many may share. */
+static bool affects_only_one_user(const json_t *page, const json_t *row, const struct health_server *s)
+{
+	const json_t *reach = s != NULL ? json_object_get(json_object_get(page, "reaches"), s->name) : NULL;
+
+	if (s == NULL || health_number(row, "users") != 1)
+		return false;
+	if (json_get_flag(row, "probe_fails"))
+		return false;
+	return !json_is_false(json_object_get(reach, "ok")); /* 0.5.0 reports only this about its probes */
+}
+
+static bool belongs_to_effect(const struct user_effect *e, const json_t *page, const json_t *row)
+{
+	if (has_outcome(row, e->server, "failing") && affects_only_one_user(page, row, e->server))
+		return e->rule->kind == PROBLEM_some_users_not_served;
+	return has_outcome(row, e->server, e->rule->state);
+}
+
 static void keep_highest(int64_t *highest, const json_t *row, const char *key)
 {
 	if (health_number(row, key) > *highest)
@@ -105,7 +128,7 @@ static bool add_outcome_rows(struct health *h, struct user_effect *e, const json
 	json_array_foreach (json_object_get(page, "outcomes"), i, row) {
 		const char *service = service_title(json_get_text(row, "service"));
 
-		if (!has_outcome(row, e->server, e->rule->state))
+		if (!belongs_to_effect(e, page, row))
 			continue;
 		is_affected = true;
 		if (!lists_name(e->services, service))
@@ -117,6 +140,8 @@ static bool add_outcome_rows(struct health *h, struct user_effect *e, const json
 		keep_highest(&e->mean_ms, row, "mean_ms");
 		health_add_requests(sum, row);
 		e->is_refusing |= json_get_flag(row, "refusing");
+		e->probe_fails |= json_get_flag(row, "probe_fails");
+		e->is_recurring |= json_get_flag(row, "recurring");
 	}
 	return is_affected;
 }
@@ -154,7 +179,7 @@ static bool is_on_path(struct health *h, const struct user_effect *e, const char
 	return strcmp(subject, s->name) == 0;
 }
 
-static const struct health_problem *likeliest_cause(struct health *h, const struct user_effect *e)
+static struct health_problem *likeliest_cause(struct health *h, const struct user_effect *e)
 {
 	const unsigned wanted = e->server == NULL   ? EXPLAINS_LOGINS
 	                        : e->rule->is_delay ? EXPLAINS_DELAYS
@@ -162,7 +187,7 @@ static const struct health_problem *likeliest_cause(struct health *h, const stru
 
 	HEALTH_EACH (c, known_causes, sizeof(known_causes) / sizeof(known_causes[0])) {
 		HEALTH_EACH (p, h->problems, h->problem_count) {
-			if ((c->traits & wanted) != 0 && strcmp(p->kind, c->kind) == 0 &&
+			if ((c->traits & wanted) != 0 && strcmp(p->kind, problem_kind(c->kind)->name) == 0 &&
 			    ((c->traits & OF_ANY_SUBJECT) != 0 || is_on_path(h, e, p->subject, c->traits)))
 				return p;
 		}
@@ -176,6 +201,8 @@ static const char *describe_effect(struct health *h, const struct user_effect *e
 	const long long count = e->rule->is_delay ? r->late : r->failed + r->unanswered;
 	const char *since = health_duration(h, e->since_s), *extent = "";
 
+	if (e->is_recurring)
+		since = health_say(h, "%s, on and off", since);
 	if (e->users > 0)
 		extent = health_say(h, "at least %lld %s%s", (long long)e->users, e->server != NULL ? "user" : "client",
 		                    e->users == 1 ? "" : "s");
@@ -218,14 +245,21 @@ static const char *advise_without_cause(struct health *h, const struct user_effe
 		return "Read the logs of the frontend and its login process, and check the source of the accounts.";
 	if (s->serving == NULL)
 		return health_say(h, "Read the logs of %s, and check the network to it.", s->name);
+	if (e->rule->kind == PROBLEM_some_users_not_served && e->users == 1 && !e->probe_fails)
+		return health_say(
+			h,
+			"Only one user is known to be affected, so the cause may be in their mail or mailbox. "
+			"The log of %s names the user and the error.",
+			s->serving->name);
 	return health_say(h, "Read the log of %s, and check its disks, its load and the network from %s.%s",
 	                  s->serving->name, e->frontends, advise_failover(h, s));
 }
 
 static void report_effect(struct health *h, const struct user_effect *e)
 {
-	const struct health_problem *cause = likeliest_cause(h, e);
-	struct health_problem p = { e->rule->severity, e->rule->login_kind, "murder", describe_effect(h, e),
+	struct health_problem *cause = likeliest_cause(h, e);
+	bool repeats = false;
+	struct health_finding p = { e->rule->severity, e->rule->login_kind, "murder", describe_effect(h, e),
 		                    cause != NULL ? cause->advice : advise_without_cause(h, e) };
 
 	if (cause != NULL)
@@ -239,7 +273,13 @@ static void report_effect(struct health *h, const struct user_effect *e)
 		p.subject = e->server->name;
 		health_raise(&e->server->severity, p.severity);
 	}
+	if (cause != NULL && cause->severity == p.severity) {
+		repeats = cause->repeats; /* an earlier effect has the same cause */
+		cause->repeats = true;
+	}
 	health_add(h, p);
+	if (repeats)
+		health_find(h, p.kind, p.subject)->repeats = true;
 }
 
 /* S is NULL for logins. Returns whether users are affected. */
@@ -268,7 +308,7 @@ static void judge_unknown_service(struct health *h, const struct health_server *
 			if (!has_outcome(row, s, "unknown") || f->is_stopping)
 				continue;
 			h->awaits_probes = true;
-			health_note_unchecked(h, f, "service_unchecked",
+			health_note_unchecked(h, f, PROBLEM_service_unchecked,
 			                      health_say(h, "%s does not know yet whether %s serves its users", f->name,
 			                                 s->name),
 			                      "Ask again in a few seconds.");
@@ -283,25 +323,28 @@ static void judge_relief(struct health *h, struct health_server *s)
 	const int64_t ago_s = health_number(last, "ago_s");
 	const char *former = json_get_text(last, "from");
 
-	if (!json_get_flag(last, "unserved") || ago_s >= RELIEF_REPORTED_S)
+	if (ago_s >= RELIEF_REPORTED_S)
+		return;
+	/* The former master's own warning lasts as long as its disk is full. */
+	if (strcmp(json_get_text(last, "reason"), "no_room") == 0) {
+		health_blame_server(h, s, HEALTH_NOTICE, PROBLEM_master_relieved,
+		                    health_say(h, "%s was replaced %s ago because its disk was nearly full", former,
+		                               health_duration(h, ago_s)),
+		                    health_say(h,
+		                               "Make room on the disk of %s, so that it can keep its copy of the mail.",
+		                               former));
+		return;
+	}
+	if (!json_get_flag(last, "unserved"))
 		return;
 	health_blame_server(
-		h, s, HEALTH_NOTICE, "master_relieved",
+		h, s, ago_s < RELIEF_WARNED_S ? HEALTH_WARNING : HEALTH_NOTICE, PROBLEM_master_relieved,
 		health_say(h, "%s was replaced %s ago because it did not serve its users, and may still be faulty",
 	                   former, health_duration(h, ago_s)),
 		health_say(
 			h,
 			"Look for frontend.server.unserved in a frontend's log, and repair the cause. To try %s again, run: roost failover %s",
 			former, s->name));
-}
-
-bool health_is_effect(const struct health_problem *p)
-{
-	HEALTH_EACH (rule, outcome_rules, sizeof(outcome_rules) / sizeof(outcome_rules[0])) {
-		if (strcmp(p->kind, rule->kind) == 0 || strcmp(p->kind, rule->login_kind) == 0)
-			return true;
-	}
-	return false;
 }
 
 void judge_outcomes(struct health *h)

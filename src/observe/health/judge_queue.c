@@ -21,7 +21,8 @@ static void judge_queue_disk(struct health *h, struct health_daemon *d, const js
 
 	if (json_object_get(queue, "disk_free") == NULL || (!is_full && available >= needed * LOW_DISK_FACTOR))
 		return;
-	health_blame(h, d, is_full ? HEALTH_CRITICAL : HEALTH_WARNING, is_full ? "queue_disk_full" : "queue_disk_low",
+	health_blame(h, d, is_full ? HEALTH_CRITICAL : HEALTH_WARNING,
+	             is_full ? PROBLEM_queue_disk_full : PROBLEM_queue_disk_low,
 	             health_say(h, "the disk of the mail queue at %s has %s free, %s", health_name(h, d),
 	                        health_size_text(h, available),
 	                        is_full ? "so Postfix asks senders to try again later" : "and is nearly full"),
@@ -38,19 +39,19 @@ static void judge_queued_mail(struct health *h, struct health_daemon *d, const j
 	                                d->name);
 
 	if (count >= LARGE_QUEUE || growth >= FAST_GROWTH)
-		health_blame(h, d, HEALTH_WARNING, "queue_large",
+		health_blame(h, d, HEALTH_WARNING, PROBLEM_queue_large,
 		             health_say(h, "the mail queue at %s has %s%s", name, queued_messages(h, count),
 		                        growth >= FAST_GROWTH ? ", and is growing" : ""),
 		             advice);
 	if (old > 0)
-		health_blame(h, d, old >= MANY_OLD_MESSAGES ? HEALTH_WARNING : HEALTH_NOTICE, "queue_old",
+		health_blame(h, d, old >= MANY_OLD_MESSAGES ? HEALTH_WARNING : HEALTH_NOTICE, PROBLEM_queue_old,
 		             health_say(h,
 		                        "the mail queue at %s has %s older than an hour; the oldest has waited for %s",
 		                        name, queued_messages(h, old),
 		                        health_duration(h, health_number(queue, "oldest_s"))),
 		             advice);
 	if (held > 0)
-		health_blame(h, d, HEALTH_WARNING, "queue_held",
+		health_blame(h, d, HEALTH_WARNING, PROBLEM_queue_held,
 		             health_say(h, "the mail queue at %s has %s on hold", name, queued_messages(h, held)),
 		             "Held mail waits until you release or delete it. Review it with `roost queue list --state "
 		             "held`.");
@@ -66,7 +67,8 @@ static void blame_missing_copies(struct health *h, struct health_daemon *d, cons
 
 	if (error[0] != '\0')
 		health_blame(
-			h, d, json_get_flag(copies, "defers") ? HEALTH_CRITICAL : HEALTH_WARNING, "queue_not_copied",
+			h, d, json_get_flag(copies, "defers") ? HEALTH_CRITICAL : HEALTH_WARNING,
+			PROBLEM_queue_not_copied,
 			health_say(h, "%s %s: %s", name,
 		                   json_get_flag(copies, "defers")
 		                           ? "defers mail, because it cannot store the copies that min_copies demands"
@@ -75,7 +77,7 @@ static void blame_missing_copies(struct health *h, struct health_daemon *d, cons
 			health_say(h, "Bring back or upgrade the server's members. The copies then follow.%s",
 		                   waiting));
 	else if (uncopied > 0)
-		health_blame(h, d, HEALTH_WARNING, "queue_not_copied",
+		health_blame(h, d, HEALTH_WARNING, PROBLEM_queue_not_copied,
 		             health_say(h, "the mail queue at %s has %s without a copy on another host", name,
 		                        queued_messages(h, uncopied)),
 		             "If this lasts, read `journalctl -u roost-copies` there. Mail with short queue ids needs "
@@ -108,13 +110,13 @@ static bool does_any_host_copy(const struct health *h)
 static void judge_host_without_copies(struct health *h, struct health_daemon *d, const json_t *copies)
 {
 	if (health_number(copies, "parked") > 0 && json_object_get(copies, "error") != NULL)
-		health_blame(h, d, HEALTH_WARNING, "queue_copies_stuck",
+		health_blame(h, d, HEALTH_WARNING, PROBLEM_queue_copies_stuck,
 		             health_say(h, "roost-copies at %s keeps %s on hold until its server answers: %s",
 		                        health_name(h, d), queued_messages(h, health_number(copies, "parked")),
 		                        json_get_text(copies, "error")),
 		             "Bring back the server that queue_copy_server names in admin.conf there.");
 	if (does_any_host_copy(h))
-		health_blame(h, d, HEALTH_WARNING, "queue_not_copied",
+		health_blame(h, d, HEALTH_WARNING, PROBLEM_queue_not_copied,
 		             health_say(h, "unlike other hosts, %s makes no copies of its queued mail",
 		                        health_name(h, d)),
 		             "Upgrade Roost there if it is older, and run `roost setup`.");
@@ -126,19 +128,19 @@ static void judge_queue_copies(struct health *h, struct health_daemon *d, const 
 	const char *name = health_name(h, d), *failure = failure_of_copy_proof(d, copies);
 
 	if (json_get_flag(copies, "down"))
-		health_blame(h, d, HEALTH_WARNING, "queue_copies_down",
+		health_blame(h, d, HEALTH_WARNING, PROBLEM_queue_copies_down,
 		             health_say(h,
 		                        "roost-copies does not answer at %s, so new mail gets no copy on another host",
 		                        name),
 		             "Read `journalctl -u roost-copies` there, then run: systemctl restart roost-copies");
 	if (json_object_get(copies, "upkeep_error") != NULL)
-		health_blame(h, d, HEALTH_WARNING, "queue_copies_stuck",
+		health_blame(h, d, HEALTH_WARNING, PROBLEM_queue_copies_stuck,
 		             health_say(h, "roost-copies at %s cannot do its work: %s", name,
 		                        json_get_text(copies, "upkeep_error")),
 		             "Check the disk of /var/spool/postfix there, and read `journalctl -u roost-copies`.");
 	if (health_number(copies, "damaged") > 0)
 		health_blame(
-			h, d, HEALTH_WARNING, "queue_copies_damaged",
+			h, d, HEALTH_WARNING, PROBLEM_queue_copies_damaged,
 			health_say(h, "%s cannot take over %s of another host, because the copies are damaged", name,
 		                   queued_messages(h, health_number(copies, "damaged"))),
 			"Check that queue_copy_secret is the same on all hosts. If the other host will not return, run "
@@ -149,7 +151,7 @@ static void judge_queue_copies(struct health *h, struct health_daemon *d, const 
 		return;
 	blame_missing_copies(h, d, copies);
 	if (failure != NULL)
-		health_blame(h, d, HEALTH_WARNING, "queue_copies_unusable",
+		health_blame(h, d, HEALTH_WARNING, PROBLEM_queue_copies_unusable,
 		             health_say(h, "the mail queue at %s may not survive the loss of its host: %s", name,
 		                        failure),
 		             "Run `roost setup` there, which shows how Postfix's settings differ from Roost's.");
@@ -162,12 +164,12 @@ void judge_queues(struct health *h)
 
 		if (json_object_get(queue, "error") != NULL)
 			health_blame(
-				h, d, HEALTH_WARNING, "queue_service_down",
+				h, d, HEALTH_WARNING, PROBLEM_queue_service_down,
 				health_say(h, "the mail queue at %s cannot be examined: %s", health_name(h, d),
 			                   json_get_text(queue, "error")),
 				"Postfix does not depend on this. Run `systemctl restart roost-queue` on that host.");
 		else if (json_object_get(queue, "log_error") != NULL)
-			health_blame(h, d, HEALTH_WARNING, "queue_log_unread",
+			health_blame(h, d, HEALTH_WARNING, PROBLEM_queue_log_unread,
 			             health_say(h, "%s cannot read Postfix's log, so `roost trace` is incomplete: %s",
 			                        health_name(h, d), json_get_text(queue, "log_error")),
 			             "Check that `journalctl --facility mail` works on that host.");

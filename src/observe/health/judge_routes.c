@@ -18,7 +18,7 @@ bool judge_start(struct health *h)
 		return false;
 	HEALTH_EACH (d, h->daemons, h->daemon_count)
 		d->life = d == self ? HEALTH_UP : HEALTH_UNKNOWN;
-	health_note_unchecked(h, self, "starting",
+	health_note_unchecked(h, self, PROBLEM_starting,
 	                      health_say(h, "%s is starting, and does not know the other daemons yet", self->name),
 	                      "Ask again in a moment.");
 	return true;
@@ -40,7 +40,7 @@ bool judge_isolation(struct health *h)
 		return false;
 	HEALTH_EACH (d, h->daemons, h->daemon_count)
 		d->life = d == self ? HEALTH_UP : HEALTH_UNKNOWN;
-	health_blame(h, self, HEALTH_CRITICAL, "cut_off",
+	health_blame(h, self, HEALTH_CRITICAL, PROBLEM_cut_off,
 	             health_say(h, "%s reaches no other daemon: it is cut off, or all are down", self->name),
 	             "Open the status page of another host. If that one is well, check this host's network.");
 	return true;
@@ -60,10 +60,10 @@ static void judge_status_port(struct health *h, struct health_daemon *d)
 
 		/* A daemon that has not joined is starting or stopping, or has a warning already. */
 		if (d->is_joined)
-			health_blame(h, d, HEALTH_WARNING, "status_unreadable", text, advice);
-		health_note_unchecked(h, d, "status_unreadable", text, advice);
+			health_blame(h, d, HEALTH_WARNING, PROBLEM_status_unreadable, text, advice);
+		health_note_unchecked(h, d, PROBLEM_status_unreadable, text, advice);
 	} else if (d->at[0] != '\0' && d->admin[0] == '\0' && d != h->mupdate && !d->is_cyrus) {
-		health_note_unchecked(h, d, "status_unreadable",
+		health_note_unchecked(h, d, PROBLEM_status_unreadable,
 		                      health_say(h, "%s was not checked, because it has no status port", name),
 		                      "Set admin_listen there, and restart it.");
 	}
@@ -86,7 +86,7 @@ static void judge_link_to_mupdate(struct health *h, struct health_daemon *d)
 	    !(says_so || (d->page == NULL && !d->is_joined && h->mupdate->is_joined)))
 		return;
 	health_blame(
-		h, d, HEALTH_WARNING, "mupdate_unreachable",
+		h, d, HEALTH_WARNING, PROBLEM_mupdate_unreachable,
 		health_say(h, "%s is not connected to the mupdate server", health_name(h, d)),
 		health_say(
 			h,
@@ -103,7 +103,7 @@ static void judge_mupdate_addresses(struct health *h, struct health_daemon *d)
 	    health_number(d->page, "mupdate_addresses") != 1)
 		return;
 	health_blame(
-		h, d, HEALTH_WARNING, "single_mupdate_address",
+		h, d, HEALTH_WARNING, PROBLEM_single_mupdate_address,
 		health_say(h, "%s knows only one of the %zu mupdate servers, and has no directory if that one fails",
 	                   health_name(h, d), servers),
 		health_say(
@@ -138,16 +138,18 @@ static void judge_etcd_members(struct health *h)
 		/* Maintenance may include a reboot, but does not stop these two. */
 		if (host != NULL && host->is_absent && host->life != HEALTH_UP)
 			continue;
+		if (host != NULL && host->is_silent)
+			continue; /* host_silent mentions them */
 		if (!json_get_flag(m, "up"))
 			health_blame(
-				h, h->mupdate, HEALTH_WARNING, "etcd_member_down",
+				h, h->mupdate, HEALTH_WARNING, PROBLEM_etcd_member_down,
 				health_say(h, "etcd at %s is down: if another member fails, there is no failover", url),
 				health_say(
 					h,
 					"Check that host, then run there: systemctl start roost-etcd roost-mupdate (%s)",
 					json_get_text(m, "problem")));
 		else if (!json_get_flag(m, "mupdate_up"))
-			health_blame(h, h->mupdate, HEALTH_WARNING, "mupdate_spare_down",
+			health_blame(h, h->mupdate, HEALTH_WARNING, PROBLEM_mupdate_spare_down,
 			             health_say(h, "The mupdate server beside %s is down", url),
 			             "Run on that host: systemctl start roost-mupdate");
 	}
@@ -171,7 +173,7 @@ static bool judge_etcd_writes(struct health *h)
 	if (error[0] == '\0' && alarms[0] == '\0')
 		return false;
 	health_blame(
-		h, h->mupdate, HEALTH_WARNING, "etcd_refuses_writes",
+		h, h->mupdate, HEALTH_WARNING, PROBLEM_etcd_refuses_writes,
 		health_say(h, "etcd refuses writes: no failover, no new mailboxes (%s)",
 	                   alarms[0] != '\0' ? alarms : error),
 		alarms[0] != '\0'
@@ -192,14 +194,14 @@ static void judge_etcd_size(struct health *h)
 
 		is_known = is_known || quota > 0;
 		if (quota > 0 && health_number(m, "bytes") > quota / 5 * 4)
-			health_blame(h, h->mupdate, HEALTH_WARNING, "etcd_nearly_full",
+			health_blame(h, h->mupdate, HEALTH_WARNING, PROBLEM_etcd_nearly_full,
 			             health_say(h, "etcd at %s has used more than 80%% of its quota of %lld MiB",
 			                        json_get_text(m, "url"), quota >> 20),
 			             "Defragment it with etcdctl. A full etcd allows no failover.");
 	}
 	if (!is_known)
 		health_note_unchecked(
-			h, h->mupdate, "etcd_size_unknown",
+			h, h->mupdate, PROBLEM_etcd_size_unknown,
 			"etcd does not report its size or its quota, so there is no warning before it is full",
 			"Let the mupdate server read /v3/maintenance/status and /metrics at etcd_endpoints.");
 }
@@ -211,7 +213,7 @@ void judge_mupdate(struct health *h)
 	if (health_certificate(m).locks_out)
 		return;
 	if (m->life == HEALTH_DOWN) {
-		health_blame(h, m, HEALTH_WARNING, "mupdate_down",
+		health_blame(h, m, HEALTH_WARNING, PROBLEM_mupdate_down,
 		             health_say(h, "The mupdate server is %s: no failover, no new mailboxes",
 		                        health_down_text(h, m)),
 		             health_say(h, "Check %s, then run there: systemctl start roost-mupdate (%s)",
@@ -219,17 +221,17 @@ void judge_mupdate(struct health *h)
 		return;
 	}
 	if (json_get_flag(m->page, "awaits_conversion")) {
-		health_blame(h, m, HEALTH_WARNING, "conversion_pending",
+		health_blame(h, m, HEALTH_WARNING, PROBLEM_conversion_pending,
 		             "The directory is not in etcd yet, so the additional mupdate servers serve nobody",
 		             "Run on the host of the first mupdate server: roost mupdate convert");
 	} else if (etcd_lacks_majority(m->page)) {
 		health_blame(
-			h, m, HEALTH_WARNING, "etcd_unreachable",
+			h, m, HEALTH_WARNING, PROBLEM_etcd_unreachable,
 			"etcd has no majority that the mupdate server can reach: no failover, no new mailboxes",
 			"Check roost-etcd on all its hosts, and the firewall between them. Masters continue to serve.");
 		return;
 	} else if (!judge_etcd_writes(h) && json_is_false(json_object_get(m->page, "store_in_reach"))) {
-		health_blame(h, m, HEALTH_WARNING, "etcd_unreachable",
+		health_blame(h, m, HEALTH_WARNING, PROBLEM_etcd_unreachable,
 		             "The mupdate server cannot reach etcd: no failover, no new mailboxes",
 		             "Check etcd and etcd_endpoints. Masters continue to serve.");
 		return;
@@ -237,7 +239,7 @@ void judge_mupdate(struct health *h)
 	judge_etcd_members(h);
 	judge_etcd_size(h);
 	if (json_is_false(json_object_get(m->page, "connected")))
-		health_blame(h, m, HEALTH_WARNING, "mupdate_unreachable",
+		health_blame(h, m, HEALTH_WARNING, PROBLEM_mupdate_unreachable,
 		             "This follower is not connected to its mupdate server",
 		             "Check that server and its privileged_networks, and mupdate_server and mupdate_password.");
 	HEALTH_EACH (d, h->daemons, h->daemon_count - 1) {
@@ -245,7 +247,7 @@ void judge_mupdate(struct health *h)
 		judge_mupdate_addresses(h, d);
 		if (d->is_expected && !d->is_joined && !d->is_cyrus && d->life != HEALTH_DOWN && !m->is_stopping)
 			health_note_unchecked(
-				h, m, "starting",
+				h, m, PROBLEM_starting,
 				"The mupdate server has just started, and some daemons have yet to connect",
 				"Ask again in a moment.");
 	}
@@ -284,7 +286,7 @@ static void judge_reach(struct health *h, struct health_server *s)
 		reason = why;
 	}
 	if (names[0] != '\0')
-		health_blame_server(h, s, HEALTH_CRITICAL, "server_unreachable",
+		health_blame_server(h, s, HEALTH_CRITICAL, PROBLEM_server_unreachable,
 		                    health_say(h, "%s cannot be reached from %s", s->name, names),
 		                    health_say(h, "%s" CHECK_ROUTE " %s",
 		                               s->is_cyrus ? "See whether Cyrus runs there. " : "", reason));
@@ -299,12 +301,13 @@ static void judge_unready_frontend(struct health *h, struct health_daemon *f)
 	/* These conditions have problems of their own. */
 	const size_t explained = (size_t)(json_object_get(unmet, "certificate") != NULL) +
 	                         (json_object_get(unmet, "backends") != NULL) +
+	                         (json_object_get(unmet, "login_accounts") != NULL) +
 	                         (json_object_get(unmet, "login") != NULL &&
 	                          json_get_flag(json_object_get(f->page, "login_process"), "down"));
 
 	if (problem == NULL || (explained > 0 && json_object_size(unmet) == explained))
 		return;
-	health_blame(h, f, HEALTH_WARNING, "frontend_not_ready", health_say(h, "%s does not serve yet", f->name),
+	health_blame(h, f, HEALTH_WARNING, PROBLEM_frontend_not_ready, health_say(h, "%s does not serve yet", f->name),
 	             health_say(h, "It reports that %s. If this lasts, read its log.", problem));
 }
 
@@ -316,16 +319,18 @@ static void judge_frontend(struct health *h, struct health_daemon *f, size_t liv
 		const char *rest = living == 0 ? "no frontend is left for users and mail"
 		                               : health_say(h, "%zu of %zu frontends left", living, h->frontend_count);
 
+		if (json_get_text(h->plan, "service_address")[0] == '\0') /* clients may still try it */
+			h->effects |= USERS_PERHAPS;
 		health_blame(
-			h, f, living == 0 ? HEALTH_CRITICAL : HEALTH_WARNING, "frontend_down",
+			h, f, living == 0 ? HEALTH_CRITICAL : HEALTH_WARNING, PROBLEM_frontend_down,
 			health_say(h, "%s %s; %s", f->name, health_down_text(h, f), rest),
 			health_say(
 				h,
 				"Check %s, then run there: systemctl start roost-frontend (if it is gone for good: roost frontend forget %s)",
 				health_host(h, f), f->name));
 	} else if (reaches_nobody(h, f, &why)) {
-		health_blame(h, f, HEALTH_CRITICAL, "frontend_isolated", health_say(h, "%s reaches no server", f->name),
-		             health_say(h, CHECK_ROUTE " %s", why));
+		health_blame(h, f, HEALTH_CRITICAL, PROBLEM_frontend_isolated,
+		             health_say(h, "%s reaches no server", f->name), health_say(h, CHECK_ROUTE " %s", why));
 	} else if (json_is_false(json_object_get(f->page, "ready")) && !f->is_stopping) {
 		judge_unready_frontend(h, f);
 	}
@@ -344,10 +349,11 @@ static void judge_lack_of_frontends(struct health *h)
 		if (d->role == HEALTH_MEMBER && d->page != NULL && (logins == NULL || json_integer_value(logins) > 0))
 			return;
 	}
-	health_add(h, (struct health_problem){
-			      HEALTH_CRITICAL, "no_frontend", "murder", "No frontend is running for users and mail",
-			      "Start one: systemctl start roost-frontend. If clients connect to the backends directly, "
-			      "remove proxyservers from the mupdate server's configuration." });
+	health_add(h,
+	           (struct health_finding){
+			   HEALTH_CRITICAL, PROBLEM_no_frontend, "murder", "No frontend is running for users and mail",
+			   "Start one: systemctl start roost-frontend. If clients connect to the backends directly, "
+			   "remove proxyservers from the mupdate server's configuration." });
 }
 
 /* A frontend passes its backends' replies on, so their figures are not added to its own. */
@@ -371,8 +377,8 @@ static void judge_deferring(struct health *h)
 		return;
 	health_add(
 		h,
-		(struct health_problem){
-			HEALTH_WARNING, "mail_deferred", "murder",
+		(struct health_finding){
+			HEALTH_WARNING, PROBLEM_mail_deferred, "murder",
 			health_say(h, "Mail for %lld recipient%s is being deferred by %s: %s", (long long)count,
 	                           count == 1 ? "" : "s", names, reply),
 			"Look for mail.message.deferred in the log there. The MTA keeps the mail and tries again." });
@@ -386,7 +392,7 @@ static void judge_deferrals(struct health *h)
 	if (h->severity == HEALTH_CRITICAL || deferred < DEFERRED_MANY)
 		return;
 	health_add(h,
-	           (struct health_problem){ HEALTH_NOTICE, "mail_deferred", "murder",
+	           (struct health_finding){ HEALTH_NOTICE, PROBLEM_mail_deferred, "murder",
 	                                    health_say(h, "%.0f deliveries were deferred in the last minute", deferred),
 	                                    "The MTA keeps them and tries again. mailq there shows the reasons." });
 }

@@ -25,7 +25,7 @@ static void judge_login_secret(struct health *h, struct health_daemon *frontend,
 	if (unreadable == 0 && !json_get_flag(state, "lacks_word"))
 		return;
 	health_blame(
-		h, frontend, HEALTH_CRITICAL, "login_secret_differs",
+		h, frontend, HEALTH_CRITICAL, PROBLEM_login_secret_differs,
 		health_say(h, "The login_secret of %s is not the site's (unreadable records: %lld)", frontend->name,
 	                   unreadable),
 		"Logins that need these records fail temporarily. Put the right or the earlier word into login.conf, and reload the frontend.");
@@ -36,14 +36,14 @@ static bool judge_conversion(struct health *h, const json_t *state)
 {
 	const uint64_t version = json_get_number(state, "converted");
 	const char *awaited = json_get_text(state, "waits_for"), *unerased = list_unerased_daemons(h, version);
-	struct health_problem p = {
-		HEALTH_NOTICE, "logins_unencrypted", "murder",
+	struct health_finding p = {
+		HEALTH_NOTICE, PROBLEM_logins_unencrypted, "murder",
 		"Not all passwords and second factors are encrypted with the first word of login_secret yet",
 		"This ends automatically while restrict_backends is in force. Keep all words of login_secret until then."
 	};
 
 	if (json_get_flag(state, "decrypting")) {
-		p.kind = "logins_decrypting";
+		p.kind = PROBLEM_logins_decrypting;
 		p.text = "Passwords and second factors are being decrypted";
 		p.advice = "Keep login_secret until this has ended.";
 	} else if (version == 0 && awaited[0] != '\0') {

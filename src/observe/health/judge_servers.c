@@ -60,7 +60,9 @@ static void judge_masterless(struct health *h, struct health_server *s)
 				"%s Keep the disk of %s, which has recent mail: if the others are lost, run roost restore --fill there.",
 				advice, m->name);
 	}
-	health_blame_server(h, s, HEALTH_CRITICAL, "no_master",
+	if (!has_candidate) /* the disks with its mail may be lost */
+		h->effects |= MAIL_UNKNOWN;
+	health_blame_server(h, s, HEALTH_CRITICAL, PROBLEM_no_master,
 	                    health_say(h, "%s has no master that serves: %s%sits mail waits", s->name, down,
 	                               down[0] != '\0' ? "; " : ""),
 	                    advice);
@@ -71,7 +73,7 @@ static bool judge_hand_over(struct health *h, struct health_server *s)
 	HEALTH_EACH (m, s->members, s->count) {
 		if (s->successor == NULL || strcmp(m->name, s->successor) != 0 || m->life == HEALTH_DOWN)
 			continue;
-		health_blame_server(h, s, HEALTH_NOTICE, "handing_over",
+		health_blame_server(h, s, HEALTH_NOTICE, PROBLEM_handing_over,
 		                    health_say(h, "%s is being handed over to %s", s->name, m->name),
 		                    "No action is needed: clients wait for a moment.");
 		return true;
@@ -97,7 +99,7 @@ static bool judge_first_start(struct health *h, struct health_server *s)
 			candidate = m->name;
 	}
 	health_blame_server(
-		h, s, HEALTH_CRITICAL, "members_awaited",
+		h, s, HEALTH_CRITICAL, PROBLEM_members_awaited,
 		health_say(h, "%s waits for %s before its first start, because the members that are up are empty",
 	                   s->name, missing[0] != '\0' ? missing : "all its members"),
 		health_say(
@@ -125,7 +127,7 @@ static void judge_waiting(struct health *h, struct health_server *s)
 	if (candidate == NULL && joined == 0)
 		candidate = remote;
 	health_blame_server(
-		h, s, s->serving == NULL ? HEALTH_CRITICAL : HEALTH_WARNING, "members_awaited",
+		h, s, s->serving == NULL ? HEALTH_CRITICAL : HEALTH_WARNING, PROBLEM_members_awaited,
 		health_say(h, "%s waits for %s before it gets a new master, because the directory may be out of date",
 	                   s->name, missing[0] != '\0' ? missing : "all its members"),
 		health_say(
@@ -166,8 +168,8 @@ static bool should_be_in_sync(struct health *h, const struct health_server *s, c
 	return false;
 }
 
-static void blame_replica(struct health *h, const struct health_server *s, struct health_daemon *m, const char *kind,
-                          const char *state, const char *advice)
+static void blame_replica(struct health *h, const struct health_server *s, struct health_daemon *m,
+                          enum problem_id kind, const char *state, const char *advice)
 {
 	health_blame(h, m, HEALTH_WARNING, kind,
 	             health_say(h, "%s: %s%s %s; %s", s->name, m->is_remote ? "remote " : "", m->name, state,
@@ -205,7 +207,7 @@ static void judge_layout(struct health *h, const struct health_server *s, struct
 		                  s->serving->name);
 	else
 		return;
-	health_blame(h, m, HEALTH_WARNING, "partitions_differ", health_say(h, "%s: %s", s->name, text),
+	health_blame(h, m, HEALTH_WARNING, PROBLEM_partitions_differ, health_say(h, "%s: %s", s->name, text),
 	             "Give all members the same `writers` and `partition-` lines, and restart them one by one. "
 	             "A member that lacks one of its master's partitions is no second copy.");
 }
@@ -215,11 +217,11 @@ static void judge_filling(struct health *h, const struct health_server *s, struc
 	const char *failure = json_get_text(json_object_get(health_filling_page(m->page), "copy"), "failure");
 
 	if (failure[0] != '\0')
-		blame_replica(h, s, m, "member_behind", health_say(h, "cannot store old mail (%s)", failure),
+		blame_replica(h, s, m, PROBLEM_member_behind, health_say(h, "cannot store old mail (%s)", failure),
 		              "Check its disk. It retries automatically.");
 	else
 		blame_replica(
-			h, s, m, "member_behind",
+			h, s, m, PROBLEM_member_behind,
 			health_holds_new_mail(s->serving->page, m->name)
 				? "has all new mail, but still lacks old mail"
 				: "still lacks old mail, and may lack new mail",
@@ -249,32 +251,36 @@ static void judge_replica(struct health *h, const struct health_server *s, struc
 	long long needed = health_number(m->page, "format_level_needed");
 	const char *missing = missing_partition(master, m->page);
 
+	/* If M was the master, it may have mail that no other member has received. */
+	if (m->life == HEALTH_DOWN && strcmp(json_get_text(master, "sync_mode"), "async") == 0)
+		h->effects |= MAIL_UNKNOWN;
 	if (m->life == HEALTH_DOWN)
-		blame_replica(h, s, m, "member_down", health_down_text(h, m),
+		blame_replica(h, s, m, PROBLEM_member_down, health_down_text(h, m),
 		              health_say(h, "Check %s, then run there: systemctl start roost-backend@%s",
 		                         health_host(h, m), m->name));
 	else if (health_certificate(s->serving).locks_out || m->is_stopping)
 		return;
 	else if (is_too_old(s, m))
-		health_blame(h, m, HEALTH_WARNING, "member_too_old",
+		health_blame(h, m, HEALTH_WARNING, PROBLEM_member_too_old,
 		             health_say(h, "%s does not follow, it is too old for format level %lld: upgrade it",
 		                        m->name, needed > 0 ? needed : health_number(master, "format_level")),
 		             "Install the master's version there, and restart it.");
 	else if (m->is_starting && !is_in_sync(s, m) && !m->is_remote && missing == NULL &&
 	         !health_holds_new_mail(master, m->name))
-		blame_replica(h, s, m, "member_behind", "is starting", "Leave the master running until it is in sync.");
+		blame_replica(h, s, m, PROBLEM_member_behind, "is starting",
+		              "Leave the master running until it is in sync.");
 	else if (!is_in_sync(s, m) && json_is_false(json_object_get(health_peer(master, m->name), "connected")) &&
 	         !is_placing_copy(m))
-		blame_replica(h, s, m, "member_not_following", "does not follow",
+		blame_replica(h, s, m, PROBLEM_member_not_following, "does not follow",
 		              "Its log says why. Check sync_peers, the firewall between the members, and its disk.");
 	else if (!is_in_sync(s, m) && missing != NULL)
-		blame_replica(h, s, m, "member_not_following", health_say(h, "lacks the partition %s", missing),
+		blame_replica(h, s, m, PROBLEM_member_not_following, health_say(h, "lacks the partition %s", missing),
 		              "Give it the master's `writers` and `partition-` lines, and restart it.");
 	else if (health_filling_page(m->page) != NULL)
 		judge_filling(h, s, m);
 	else if (!is_in_sync(s, m) && should_be_in_sync(h, s, m) && !health_is_kept_out(s, m))
 		blame_replica(
-			h, s, m, "member_behind", "is catching up",
+			h, s, m, PROBLEM_member_behind, "is catching up",
 			"Leave the master running until it is in sync. roost status shows how far it is. If it makes no progress, check its disk and the network between the members.");
 	if (missing == NULL)
 		judge_layout(h, s, m);
@@ -288,17 +294,17 @@ static void judge_upkeep(struct health *h, struct health_daemon *m, const json_t
 	const char *step = json_get_text(page, "cleanup"), *not_erased = json_get_text(page, "not_erased");
 
 	if (overdue_s > 0)
-		health_blame(h, m, HEALTH_WARNING, "erasure_overdue",
+		health_blame(h, m, HEALTH_WARNING, PROBLEM_erasure_overdue,
 		             health_say(h, "%s is %s late in erasing removed mail%s%s", name,
 		                        health_duration(h, overdue_s), step[0] != '\0' ? ": " : "", step),
 		             "Remove the obstacle that its log names, or raise compact_rate or erase_within.");
 	else if (json_integer_value(purge) != 0 && !json_equal(purge, json_object_get(page, "purge_erased")))
-		health_blame(h, m, HEALTH_NOTICE, "erasure_pending",
+		health_blame(h, m, HEALTH_NOTICE, PROBLEM_erasure_pending,
 		             health_say(h, "%s has not erased purged mail yet%s%s", name, step[0] != '\0' ? ": " : "",
 		                        step),
 		             "It continues automatically. If it is waiting, remove the obstacle.");
 	if (strstr(not_erased, "set-aside-") != NULL)
-		health_blame(h, m, HEALTH_NOTICE, "not_erased",
+		health_blame(h, m, HEALTH_NOTICE, PROBLEM_not_erased,
 		             health_say(h, "%s keeps old mail that is never erased, in %s", name, not_erased),
 		             "Delete these directories of its partition when you no longer need them.");
 }
@@ -312,12 +318,12 @@ static void judge_packs(struct health *h, struct health_daemon *m, const json_t 
 
 	if (missing + damaged > 0)
 		health_blame(
-			h, m, missing > 0 ? HEALTH_CRITICAL : HEALTH_WARNING, "packs_damaged",
+			h, m, missing > 0 ? HEALTH_CRITICAL : HEALTH_WARNING, PROBLEM_packs_damaged,
 			health_say(h, "%s cannot read some messages (packs: %lld missing, %lld damaged)", name, missing,
 		                   damaged),
 			"Keep the other members running: the messages are fetched from them. roost verify there names the files and the mailboxes.");
 	if (held_s >= PACKS_HELD_NOTICE_S)
-		health_blame(h, m, HEALTH_NOTICE, "packs_held",
+		health_blame(h, m, HEALTH_NOTICE, PROBLEM_packs_held,
 		             health_say(h, "%s has not erased expunged mail for %s, because its packs are being copied",
 		                        name, health_duration(h, held_s)),
 		             "Check that roost backup there, or the copy to another member, makes progress.");
@@ -328,18 +334,18 @@ static void judge_space(struct health *h, struct health_daemon *m, const json_t 
 	const int64_t drop_s = health_number(page, "kept_mail_dropped_in_s");
 
 	if (json_object_get(page, "kept_mail_dropped_in_s") != NULL)
-		health_blame(h, m, HEALTH_CRITICAL, "kept_mail_endangered",
+		health_blame(h, m, HEALTH_CRITICAL, PROBLEM_kept_mail_endangered,
 		             health_say(h,
 		                        "%s will drop the oldest expunged mail and deleted mailboxes %s, to make room",
 		                        name, drop_s > 0 ? health_say(h, "in %s", health_duration(h, drop_s)) : "now"),
 		             "To keep them for roost undelete, enlarge its disk or remove other files from it.");
 	if (json_object_get(page, "replica_lacks_bytes") != NULL)
 		health_blame(
-			h, m, HEALTH_WARNING, "replica_full",
+			h, m, HEALTH_WARNING, PROBLEM_replica_full,
 			health_say(h, "%s cannot follow its master, because its disk is full", name),
 			"Enlarge its disk, or delete or move mail. It returns automatically when the server's mail fits.");
 	if (json_get_flag(page, "conversion_stuck"))
-		health_blame(h, m, HEALTH_WARNING, "conversion_stuck",
+		health_blame(h, m, HEALTH_WARNING, PROBLEM_conversion_stuck,
 		             health_say(h, "%s cannot convert its mail to packs, and lets the other members go first",
 		                        name),
 		             "Make room on its disk. The event driver.compaction.failed in its log has the cause.");
@@ -355,47 +361,49 @@ static void judge_partition(struct health *h, struct health_daemon *m, const jso
 	const char *search = json_get_text(page, "search_index");
 
 	if (json_object_get(page, "no_room") != NULL)
-		health_blame(h, m, HEALTH_CRITICAL, "no_room",
+		health_blame(h, m, HEALTH_CRITICAL, PROBLEM_no_room,
 		             health_say(h, "%s%s has no room for mail: %s", m->server, suffix,
 		                        json_get_text(page, "no_room")),
 		             "Enlarge the disk or delete mail. The MTA keeps new mail meanwhile.");
 	else if (strcmp(search, "full") == 0 || strcmp(search, "failed") == 0)
-		health_blame(h, m, HEALTH_NOTICE, "search_index",
+		health_blame(h, m, HEALTH_NOTICE, PROBLEM_search_index,
 		             health_say(h, "%s cannot write its search index: searches are slower", name),
 		             "Make room on its disk, or run roost reindex there.");
 	judge_space(h, m, page, name);
 	if (json_object_get(page, "failed") != NULL)
-		health_blame(h, m, HEALTH_CRITICAL, "store_failed",
+		health_blame(h, m, HEALTH_CRITICAL, PROBLEM_store_failed,
 		             health_say(h, "%s has stopped serving: %s", name, json_get_text(page, "failed")),
 		             "Check its disk, then restart it.");
 	if (json_get_flag(page, "diverged"))
 		health_blame(
-			h, m, HEALTH_CRITICAL, "histories_differ",
+			h, m, HEALTH_CRITICAL, PROBLEM_histories_differ,
 			health_say(
 				h,
 				"%s is not in sync: it has another history than its master, which may lack acknowledged mail",
 				name),
 			"Do not empty its partition. If this lasts, its log says why; run roost salvage take there, and restart it.");
 	judge_packs(h, m, page, name);
+	if (damaged > 0 && lost > 0)
+		h->effects |= USERS_PERHAPS | MAIL_AT_RISK;
 	if (damaged > 0)
-		health_blame(h, m, HEALTH_WARNING, "damaged",
+		health_blame(h, m, HEALTH_WARNING, PROBLEM_damaged,
 		             health_say(h, "%s: %lld damaged entries were found, %lld of them not repaired", name,
 		                        damaged, lost),
 		             "roost verify there shows what is still damaged. Replace the disk, unless the damage has "
 		             "arrived with a move, a snapshot or a restore.");
 	if (json_get_flag(page, "verify_overdue"))
-		health_blame(h, m, HEALTH_WARNING, "verify_overdue",
+		health_blame(h, m, HEALTH_WARNING, PROBLEM_verify_overdue,
 		             health_say(h, "%s has not checked all of its mail for more than 30 days", name),
 		             "Raise verify_rate, and restart it. A rate of 0 turns the check off.");
 	if (json_object_get(page, "differs_in") != NULL)
-		health_blame(h, m, HEALTH_WARNING, "copies_differ",
+		health_blame(h, m, HEALTH_WARNING, PROBLEM_copies_differ,
 		             health_say(h, "%s differs from its master, last in %s: roost verify", name,
 		                        json_get_text(page, "differs_in")),
 		             "Verify both members, then rebuild or resync the wrong one.");
 	judge_upkeep(h, m, page, name);
 	if (kept + pending > 0)
 		health_blame(
-			h, m, kept > 0 ? HEALTH_WARNING : HEALTH_NOTICE, "salvaged",
+			h, m, kept > 0 ? HEALTH_WARNING : HEALTH_NOTICE, PROBLEM_salvaged,
 			health_say(
 				h,
 				"%s has %lld salvaged items for the master, and %lld to be decided: roost salvage list",
@@ -415,7 +423,8 @@ static void judge_slow_start(struct health *h, struct health_daemon *m)
 
 		if (problem[0] == '\0')
 			continue;
-		health_blame(h, m, HEALTH_WARNING, "backend_not_ready", health_say(h, "%s is not ready yet", m->name),
+		health_blame(h, m, HEALTH_WARNING, PROBLEM_backend_not_ready,
+		             health_say(h, "%s is not ready yet", m->name),
 		             health_say(h, "It reports that %s. If this lasts, read its log.", problem));
 		return;
 	}
@@ -429,7 +438,7 @@ static void judge_member(struct health *h, struct health_daemon *m)
 	judge_slow_start(h, m);
 	if (health_number(m->page, "lacks_copies") > 0)
 		health_blame(
-			h, m, HEALTH_CRITICAL, "too_few_copies",
+			h, m, HEALTH_CRITICAL, PROBLEM_too_few_copies,
 			health_say(h, "%s defers mail, because fewer than %lld members are in sync", m->server,
 		                   (long long)health_number(m->page, "lacks_copies")),
 			"Bring back the other members, or lower min_copies and reload. The MTA keeps new mail meanwhile.");
@@ -446,18 +455,18 @@ static void judge_recovery(struct health *h, struct health_server *s, const json
 
 	if (copies > 0)
 		health_blame_server(
-			h, s, HEALTH_WARNING, "quarantined",
+			h, s, HEALTH_WARNING, PROBLEM_quarantined,
 			health_say(h, "%s has old copies of mailboxes in quarantine: %lld", s->name, copies),
 			"roost quarantine list shows them. They are kept until you release or delete them.");
 	if (held > 0)
 		health_blame_server(
-			h, s, HEALTH_WARNING, "logins_held",
+			h, s, HEALTH_WARNING, PROBLEM_logins_held,
 			health_say(h, "%s has users whose logins came from a backup and are held: %lld, such as %s",
 		                   s->name, held, json_get_text(page, "held_account")),
 			"roost user blocked lists them. Set a new password with roost user passwd, or accept the old one "
 			"with roost user confirm NAME (or --all).");
 	if (stuck_s >= 60)
-		health_blame_server(h, s, HEALTH_WARNING, "changes_stuck",
+		health_blame_server(h, s, HEALTH_WARNING, PROBLEM_changes_stuck,
 		                    health_say(h, "%s has been unable to apply a rename, deletion or move for %s",
 		                               s->name, health_duration(h, stuck_s)),
 		                    "Later ones wait for it. See roost user jobs and the master's log.");
@@ -494,42 +503,42 @@ static void judge_master(struct health *h, struct health_server *s)
 	judge_backups(h, s, page);
 	if (contested > 0)
 		health_blame_server(
-			h, s, HEALTH_WARNING, "mailbox_conflict",
+			h, s, HEALTH_WARNING, PROBLEM_mailbox_conflict,
 			health_say(h, "%s has %lld mailboxes that another server has, too", s->name, contested),
 			"roost mailbox check on its master names them. Clients see the other server's. Rename a folder in a session at this master. For an INBOX, stop this server, run roost server forget, and start it: the old INBOX is quarantined.");
 	if (jobs > 0 && oldest_s >= health_number(page, "outbox_warn_s"))
 		health_blame_server(
-			h, s, HEALTH_WARNING, "outbox_stuck",
+			h, s, HEALTH_WARNING, PROBLEM_outbox_stuck,
 			health_say(h, "%s: %lld jobs of Sieve, JMAP or calendars wait, the oldest for %s", s->name,
 		                   jobs, health_duration(h, oldest_s)),
 			"The master's log says why. Check the MTA, the limits on sending, and held logins.");
 	if (json_get_text(page, "learner_failure")[0] != '\0')
 		health_blame_server(
-			h, s, HEALTH_WARNING, "learner_failing",
+			h, s, HEALTH_WARNING, PROBLEM_learner_failing,
 			health_say(h, "%s cannot train a spam filter: %s", s->name,
 		                   json_get_text(page, "learner_failure")),
 			"Start the frontend, rspamd and redis-server@roost on that host, or repair the program. The lessons wait for outbox_expire_s.");
 	if (json_get_text(page, "learning_filters")[0] != '\0')
-		health_blame_server(h, s, HEALTH_NOTICE, "filter_learning",
+		health_blame_server(h, s, HEALTH_NOTICE, PROBLEM_filter_learning,
 		                    health_say(h, "The spam filter of %s is still learning from the mail on %s",
 		                               json_get_text(page, "learning_filters"), s->name),
 		                    "This takes a few minutes. Until then, more spam may pass that host.");
 	if (xfers > 0)
 		health_blame_server(
-			h, s, HEALTH_WARNING, "xfer_unfinished",
+			h, s, HEALTH_WARNING, PROBLEM_xfer_unfinished,
 			health_say(h, "%s has invisible mailboxes from %lld unfinished %s, such as those of %s",
 		                   s->name, xfers, xfers == 1 ? "XFER" : "XFERs",
 		                   json_get_text(page, "first_unfinished_xfer")),
 			"If Cyrus has deleted them, run roost standby adopt NAME. If it still serves them, repeat the XFER.");
 	if (failing > 0)
 		health_blame_server(
-			h, s, HEALTH_WARNING, "scripts_failing",
+			h, s, HEALTH_WARNING, PROBLEM_scripts_failing,
 			health_say(h, "%s has %lld active Sieve %s that cannot run: roost sieve failing", s->name,
 		                   failing, failing == 1 ? "script" : "scripts"),
 			"Mail for these users is not filtered. Repair the scripts, or allow what they require in sieve_extensions.");
 	if (held_by[0] != '\0')
 		health_blame_server(
-			h, s, HEALTH_NOTICE, "format_held",
+			h, s, HEALTH_NOTICE, PROBLEM_format_held,
 			health_say(
 				h,
 				"%s is at format level %lld: what newer versions can do is off until these are upgraded and connected: %s",
@@ -547,7 +556,7 @@ static bool judge_forgotten(struct health *h, struct health_server *s)
 		if (m->life == HEALTH_UP || m->is_joined || is_refused(h, m))
 			return false;
 	}
-	health_blame_server(h, s, HEALTH_NOTICE, "server_forgotten",
+	health_blame_server(h, s, HEALTH_NOTICE, PROBLEM_server_forgotten,
 	                    health_say(h, "%s was forgotten, and is not waited for", s->name),
 	                    "No action is needed. If it returns, its mailboxes reappear.");
 	return true;
@@ -590,14 +599,14 @@ static void judge_server(struct health *h, struct health_server *s)
 		judge_masterless(h, s);
 	else if (s->is_awaited)
 		health_blame_server(
-			h, s, HEALTH_WARNING, "server_awaited",
+			h, s, HEALTH_WARNING, PROBLEM_server_awaited,
 			health_say(h, "%s has not reported its mailboxes: mail for unknown names waits", s->name),
 			health_say(
 				h,
 				"Start it; on Cyrus run ctl_mboxlist -m. If it is gone for good: roost mailbox give-up %s",
 				s->name));
 	else if (s->serving != NULL && s->serving->is_expected && s->serving->life == HEALTH_UNKNOWN)
-		health_blame_server(h, s, HEALTH_WARNING, "server_awaited",
+		health_blame_server(h, s, HEALTH_WARNING, PROBLEM_server_awaited,
 		                    health_say(h, "%s has not connected to the mupdate server again yet", s->name),
 		                    "Whether it serves is not known. Ask again in a few seconds.");
 }

@@ -229,7 +229,7 @@ static void judge_key_in(struct health *h, const char *name, struct setting_scop
 	text = health_say(h, "%s differs between %s: %s", name, scope.title, describe_values(h, &c));
 	if (config_key_has(c.key, KEY_FINDS_USERS) && strcmp(scope.roles, "F") == 0)
 		text = health_say(h, "%s. Mail for unknown addresses may be deferred", text);
-	health_add(h, (struct health_problem){ HEALTH_WARNING, "settings_differ", subject, text,
+	health_add(h, (struct health_finding){ HEALTH_WARNING, PROBLEM_settings_differ, subject, text,
 	                                       advise_agreement(h, &c) });
 }
 
@@ -292,12 +292,13 @@ static void judge_deferring_frontend(struct health *h, const struct health_daemo
 	}
 	health_add(
 		h,
-		(struct health_problem){
-			HEALTH_WARNING, "settings_differ", health_say(h, "frontends/%s", key),
+		(struct health_finding){
+			HEALTH_WARNING, PROBLEM_settings_differ, health_say(h, "frontends/%s", key),
 			health_say(h, "%s defers mail for unknown addresses, because its %s differs from that of %s",
 	                           f->name, key, other),
-			"Give both the same value, and restart them and their login processes. A frontend that is down "
-			"counts for an hour, unless you remove it with `roost frontend forget`." });
+			"Give both the same value, and restart them and their login processes. If the other runs 0.5.0 or "
+			"earlier, upgrade it. A frontend that is down counts for an hour, unless you remove it with "
+			"`roost frontend forget`." });
 }
 
 static void judge_mta_size_limit(struct health *h, struct health_daemon *f)
@@ -308,7 +309,7 @@ static void judge_mta_size_limit(struct health *h, struct health_daemon *f)
 
 	if (limits == NULL || has_new_settings(f))
 		return;
-	health_blame(h, f, HEALTH_WARNING, "mta_accepts_larger_messages",
+	health_blame(h, f, HEALTH_WARNING, PROBLEM_mta_accepts_larger_messages,
 	             health_say(h, "Postfix on %s (%s) accepts messages of %s, but Roost bounces those over %lld bytes",
 	                        health_host(h, f), f->name, offer, (long long)health_number(limits, "roost")),
 	             "Run `roost config set maxmessagesize SIZE`, which also sets Postfix's limit, and remove your own "

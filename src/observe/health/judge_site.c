@@ -8,7 +8,7 @@ static void judge_unsigned_domains(struct health *h, const json_t *domains)
 {
 	const long long count = health_number(domains, "count");
 	const char *first = json_get_text(domains, "first");
-	struct health_problem p = { HEALTH_WARNING, "dkim_key_missing", "dkim",
+	struct health_finding p = { HEALTH_WARNING, PROBLEM_dkim_key_missing, "dkim",
 		                    .advice = "Run `roost dkim create`, or import an existing key, and publish the "
 		                              "records that `roost dns` prints." };
 
@@ -26,8 +26,8 @@ static void judge_deleting_domains(struct health *h, const json_t *domains)
 {
 	const long long count = health_number(domains, "count");
 	const char *first = json_get_text(domains, "first");
-	struct health_problem p = {
-		HEALTH_WARNING, "domain_deletion_unfinished", "domains",
+	struct health_finding p = {
+		HEALTH_WARNING, PROBLEM_domain_deletion_unfinished, "domains",
 		.advice = "Unless it is still running, repeat `roost domain delete DOMAIN --purge --yes`."
 	};
 
@@ -46,7 +46,7 @@ static void judge_mx_certificate(struct health *h, struct health_daemon *f)
 
 	if (name[0] == '\0')
 		return;
-	health_blame(h, f, HEALTH_WARNING, "mx_certificate_untrusted",
+	health_blame(h, f, HEALTH_WARNING, PROBLEM_mx_certificate_untrusted,
 	             health_say(h, "Postfix on %s (%s) presents no public certificate for %s", health_host(h, f),
 	                        f->name, name),
 	             "Senders that have cached an enforced MTA-STS policy cannot deliver there. Run `roost setup` "
@@ -56,8 +56,8 @@ static void judge_mx_certificate(struct health *h, struct health_daemon *f)
 static void judge_site_domain(struct health *h, const struct health_daemon *f)
 {
 	const char *domain = json_get_text(json_object_get(f->page, "mail_path"), "lost_domain");
-	struct health_problem p = {
-		HEALTH_WARNING, "site_domain_lost", domain,
+	struct health_finding p = {
+		HEALTH_WARNING, PROBLEM_site_domain_lost, domain,
 		.advice = "Renew the domain and publish the records of `roost dns`, or move the site to another one: "
 			  "roost setup move DOMAIN"
 	};
@@ -84,13 +84,13 @@ static void judge_dkim_encryption(struct health *h, struct health_daemon *fronte
 
 	if (unreadable != NULL)
 		health_blame(
-			h, frontend, HEALTH_CRITICAL, "dkim_key_unreadable",
+			h, frontend, HEALTH_CRITICAL, PROBLEM_dkim_key_unreadable,
 			health_say(h, "%s cannot decrypt a DKIM key of %s", frontend->name,
 		                   name_tallied_domains(h, unreadable)),
 			"Mail that needs it is deferred. Give all login processes and admin.conf the same dkim_secret, and "
 			"reload the frontends. If the secret is lost, replace the key. " DKIM_REPLACEMENT);
 	if (unencrypted != NULL)
-		health_add(h, (struct health_problem){ HEALTH_NOTICE, "dkim_key_unencrypted", "dkim",
+		health_add(h, (struct health_finding){ HEALTH_NOTICE, PROBLEM_dkim_key_unencrypted, "dkim",
 		                                       health_say(h, "The backends can read a DKIM key of %s",
 		                                                  name_tallied_domains(h, unencrypted)),
 		                                       "It was stored without dkim_secret. " DKIM_REPLACEMENT });
@@ -111,8 +111,8 @@ static void judge_delete_right(struct health *h)
 	if (has_cyrus && lacking != NULL)
 		health_add(
 			h,
-			(struct health_problem){
-				HEALTH_NOTICE, "deleteright_unset", "rights",
+			(struct health_finding){
+				HEALTH_NOTICE, PROBLEM_deleteright_unset, "rights",
 				health_say(h, "On %s the right d also allows deleting a folder, unlike in Cyrus",
 		                           lacking->name),
 				"Set deleteright on all backends and frontends as in Cyrus, whose default is c, and reload them." });

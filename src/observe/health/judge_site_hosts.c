@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "health_figures.h"
+#include "health_hosts.h"
 #include "health_private.h"
 
 #define MAINTENANCE_FORGOTTEN_S (4 * 3600)
@@ -127,14 +128,50 @@ static bool copies_queues(const struct health *h)
 	return false;
 }
 
-static const char *describe_queue(const struct health *h, const struct health_host *host)
+/* The "count" and "takeover_in_s" of HOST's queue copies, as another host reports them. NULL: they are not known. */
+static const json_t *find_waiting_copies(const struct health *h, const struct health_host *host)
 {
+	HEALTH_EACH (f, h->frontends, h->frontend_count) {
+		const json_t *copies = json_object_get(json_object_get(f->page, "queue"), "copies");
+		const json_t *waiting = json_object_get(json_object_get(copies, "lost"), host->frontend);
+
+		if (waiting != NULL)
+			return waiting;
+	}
+	return NULL;
+}
+
+static const char *count_waiting_copies(struct health *h, const struct health_host *host)
+{
+	const long long count = health_number(find_waiting_copies(h, host), "count");
+
+	if (count == 0)
+		return "";
+	return health_say(h, "%lld %s", count,
+	                  count == 1 ? "message of its queue waits as a copy" : "messages of its queue wait as copies");
+}
+
+static const char *describe_takeover(struct health *h, const json_t *waiting)
+{
+	const int64_t wait_s = health_number(waiting, "takeover_in_s");
+
+	if (health_number(waiting, "count") == 0)
+		return " No copy of its queued mail is waiting.";
+	return health_say(h, " Another host takes over the copies %s; `roost queue` lists them.",
+	                  wait_s > 0 ? health_say(h, "in %s", health_duration(h, wait_s)) : "as soon as it can");
+}
+
+static const char *describe_queue(struct health *h, const struct health_host *host)
+{
+	const json_t *waiting = find_waiting_copies(h, host);
 	bool is_taken_over = copies_queues(h);
 
 	if (host->frontend[0] == '\0')
 		return "";
 	HEALTH_EACH (s, h->servers, h->server_count)
 		is_taken_over = is_taken_over && (s->serving != NULL || s->is_cyrus);
+	if (is_taken_over && waiting != NULL)
+		return describe_takeover(h, waiting);
 	return is_taken_over ? " Another host sends the mail in its Postfix's queue, by default after five minutes."
 	                     : " No other host can send the mail in its Postfix's queue at present.";
 }
@@ -146,7 +183,12 @@ static void report_lost_host(struct health *h, struct health_host *host)
 	                                               : "down");
 	const char *cure = health_advise_alone(h);
 
-	text = describe_consequences(h, host, with_sentence(h, text, describe_contents(h, host)));
+	text = with_sentence(h, text, describe_contents(h, host));
+	text = describe_consequences(h, host, with_sentence(h, text, count_waiting_copies(h, host)));
+	if (host->frontend[0] != '\0' && !copies_queues(h))
+		h->effects |= MAIL_UNKNOWN;
+	if (advise_dns(h, host)[0] != '\0')
+		h->effects |= USERS_PERHAPS;
 	if (host->error[0] != '\0')
 		text = health_say(h, "%s. It could not follow the plan: %s", text, host->error);
 	if (cure == NULL)
@@ -154,7 +196,7 @@ static void report_lost_host(struct health *h, struct health_host *host)
 		                  "Start it again. If it is lost, run `roost host replace %s`, or `roost host remove "
 		                  "%s` to continue without it.",
 		                  host->operand, host->operand);
-	health_blame_host(h, host, HEALTH_WARNING, "host_down", text,
+	health_blame_host(h, host, HEALTH_WARNING, PROBLEM_host_down, text,
 	                  health_say(h, "%s%s%s See lost-host.md.", cure, advise_dns(h, host),
 	                             describe_queue(h, host)));
 }
@@ -167,14 +209,14 @@ static void report_invited_host(struct health *h, struct health_host *host)
 
 	if (host->is_absent)
 		health_blame_host(
-			h, host, HEALTH_WARNING, "host_awaited",
+			h, host, HEALTH_WARNING, PROBLEM_host_awaited,
 			describe_consequences(h, host,
 		                              health_say(h, "The host %s is not running, and waits for its invitation",
 		                                         host->name)),
 			health_say(h, "%s (if it is no longer wanted: roost host remove %s)", advice, host->operand));
 	else
 		health_blame_host(
-			h, host, HEALTH_WARNING, "host_not_joined",
+			h, host, HEALTH_WARNING, PROBLEM_host_not_joined,
 			health_say(h, "The host %s has not finished joining, so it does not follow the site's plan",
 		                   host->name),
 			advice);
@@ -190,9 +232,23 @@ static void report_maintenance(struct health *h, struct health_host *host)
 	                                : health_say(h, "The host %s is in maintenance", host->name);
 
 	health_blame_host(h, host, is_forgotten ? HEALTH_WARNING : HEALTH_NOTICE,
-	                  is_forgotten ? "host_maintenance_overdue" : "host_maintenance",
+	                  is_forgotten ? PROBLEM_host_maintenance_overdue : PROBLEM_host_maintenance,
 	                  describe_consequences(h, host, text),
 	                  health_say(h, "When the work is done, run: roost host maintenance %s --end", host->operand));
+}
+
+/* A maintenance cannot begin without the directory. */
+static void report_reboot(struct health *h, struct health_host *host)
+{
+	const char *advice = health_say(h, "It counts as down %d minutes after its shutdown.",
+	                                HEALTH_MAX_REBOOT_S / 60);
+
+	if (h->mupdate->life != HEALTH_DOWN)
+		advice = health_say(h, "%s If it stays off for longer, run: roost host maintenance %s", advice,
+		                    host->operand);
+	health_blame_host(h, host, HEALTH_NOTICE, PROBLEM_host_maintenance,
+	                  describe_consequences(h, host, health_say(h, "The host %s is rebooting", host->name)),
+	                  advice);
 }
 
 /* Without the directory, a host can neither fetch the plan nor report on it. */
@@ -201,15 +257,91 @@ static void judge_following(struct health *h, struct health_host *host)
 	const int64_t idle_s = health_number(h->plan, "idle_s");
 
 	if (host->error[0] != '\0')
-		health_blame_host(h, host, HEALTH_WARNING, "host_plan_failed",
+		health_blame_host(h, host, HEALTH_WARNING, PROBLEM_host_plan_failed,
 		                  health_say(h, "The host %s cannot follow the site's plan: %s", host->name,
 		                             host->error),
 		                  FOLLOW_ADVICE);
 	else if (host->is_behind && idle_s >= PLAN_OVERDUE_S && !lacks_directory(h))
-		health_blame_host(h, host, HEALTH_WARNING, "host_behind",
+		health_blame_host(h, host, HEALTH_WARNING, PROBLEM_host_behind,
 		                  health_say(h, "The host %s has not applied the plan that was changed %s ago",
 		                             host->name, health_duration(h, health_number(h->plan, "age_s"))),
 		                  FOLLOW_ADVICE);
+}
+
+/* Without the directory, nothing shows that a host is applying the plan. */
+static bool is_applying_plan(const struct health *h, const struct health_host *host)
+{
+	if (host->is_silent || host->error[0] != '\0' || lacks_directory(h))
+		return false;
+	return health_number(h->plan, "idle_s") < PLAN_OVERDUE_S;
+}
+
+static void report_applying_host(struct health *h, struct health_host *host)
+{
+	const char *text = health_say(h, "The host %s is applying the plan that was changed %s ago, or awaits its turn",
+	                              host->name, health_duration(h, health_number(h->plan, "age_s")));
+	const bool is_restarting = host->symptoms != NULL;
+
+	if (is_restarting)
+		text = health_say(h, "%s. Meanwhile: %s", text, host->symptoms);
+	health_blame_host(
+		h, host, is_restarting ? HEALTH_WARNING : HEALTH_NOTICE, PROBLEM_host_applying, text,
+		"Wait: a change can restart its daemons. `journalctl -u roost-host` there shows the progress.");
+}
+
+/* The directory needs some seconds to miss the daemons of a lost host, and does not miss all together. */
+static bool is_host_silent(const struct health *h, const struct health_host *host)
+{
+	size_t silent = 0;
+
+	if (host->state != HEALTH_HOST_UP && host->state != HEALTH_HOST_BEHIND)
+		return false;
+	HEALTH_EACH (d, h->daemons, h->daemon_count) {
+		if (d->host != host || d->life == HEALTH_DOWN)
+			continue;
+		if (d->page != NULL || d->silence[0] == '\0')
+			return false;
+		silent++;
+	}
+	return silent > 0;
+}
+
+static const char *describe_directory(const struct health *h, const struct health_host *host)
+{
+	const json_t *member;
+	size_t i;
+
+	json_array_foreach (json_object_get(h->mupdate->page, "etcd_members"), i, member) {
+		if (health_host_of_etcd(h, json_get_text(member, "url")) != host)
+			continue;
+		if (!json_get_flag(member, "up"))
+			return "Its member of etcd is down";
+		if (!json_get_flag(member, "mupdate_up"))
+			return "Its mupdate server is down";
+	}
+	return "";
+}
+
+static void report_silent_host(struct health *h, struct health_host *host)
+{
+	const char *text = health_say(h, "No daemon on the host %s answers, but it does not count as down yet",
+	                              host->name);
+
+	text = with_sentence(h, text, describe_directory(h, host));
+	health_blame_host(
+		h, host, HEALTH_WARNING, PROBLEM_host_silent,
+		with_sentence(h, text, host->symptoms != NULL ? host->symptoms : ""),
+		"Ask again in a few seconds. If this lasts, check DNS, and the firewall before its status ports.");
+}
+
+void judge_unsettled_hosts(struct health *h)
+{
+	HEALTH_EACH (host, h->hosts, h->host_count) {
+		if (host->is_silent)
+			report_silent_host(h, host);
+		if (host->is_applying)
+			report_applying_host(h, host);
+	}
 }
 
 static void report_unknown_host(struct health *h, struct health_host *host)
@@ -217,7 +349,7 @@ static void report_unknown_host(struct health *h, struct health_host *host)
 	const char *text = health_say(h, "The host %s was not checked, because nothing is known about its daemons",
 	                              host->name);
 
-	health_blame_host(h, host, HEALTH_NOTICE, "host_unchecked", text,
+	health_blame_host(h, host, HEALTH_NOTICE, PROBLEM_host_unchecked, text,
 	                  "Ask again in a moment. If this lasts, run `roost setup` on that host.");
 	if (h->unchecked == NULL)
 		h->unchecked = text;
@@ -226,6 +358,7 @@ static void report_unknown_host(struct health *h, struct health_host *host)
 void judge_site_hosts(struct health *h)
 {
 	HEALTH_EACH (host, h->hosts, h->host_count) {
+		host->is_silent = is_host_silent(h, host);
 		switch (host->state) {
 		case HEALTH_HOST_DOWN:
 			report_lost_host(h, host);
@@ -234,11 +367,15 @@ void judge_site_hosts(struct health *h)
 			report_invited_host(h, host);
 			break;
 		case HEALTH_HOST_MAINTENANCE:
-			report_maintenance(h, host);
+			if (host->is_in_maintenance)
+				report_maintenance(h, host);
+			else
+				report_reboot(h, host);
 			if (host->life == HEALTH_UP)
 				judge_following(h, host);
 			break;
 		case HEALTH_HOST_BEHIND:
+			host->is_applying = is_applying_plan(h, host);
 			judge_following(h, host);
 			break;
 		case HEALTH_HOST_UNKNOWN:

@@ -52,7 +52,7 @@ void judge_slow_member(struct health *h, const struct health_server *s, struct h
 		return;
 	for (size_t i = 0; i < sizeof(slow_causes) / sizeof(slow_causes[0]); i++) {
 		if (strcmp(json_get_text(record, "cause"), slow_causes[i].cause) == 0)
-			health_blame(h, m, HEALTH_WARNING, "member_slow",
+			health_blame(h, m, HEALTH_WARNING, PROBLEM_member_slow,
 			             health_say(h, "%s: %s is slow: %s %lld ms; %s", s->name, m->name,
 			                        slow_causes[i].symptom, (long long)health_number(record, "delay_ms"),
 			                        slow_member_effect(h, s, m)),
@@ -60,7 +60,7 @@ void judge_slow_member(struct health *h, const struct health_server *s, struct h
 	}
 	if (json_get_flag(record, "flapping"))
 		health_blame(
-			h, m, HEALTH_WARNING, "member_flapping",
+			h, m, HEALTH_WARNING, PROBLEM_member_flapping,
 			health_say(h, "%s: %s has dropped out at least %lld times recently; %s", s->name, m->name,
 		                   (long long)health_number(record, "drops"), slow_member_effect(h, s, m)),
 			"Check its host for freezes, its network and its disks. Each drop delays the server's changes.");

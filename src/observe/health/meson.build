@@ -28,3 +28,4 @@ layer_sources += files(
   'judge_slow_members.c',
 )
 layer_deps = [dep_jansson]
+layer_dirs = ['problems']

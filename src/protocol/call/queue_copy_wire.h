@@ -10,7 +10,10 @@
 /* With "leaving", the sender offers its copies to the others. The response has "epoch", "takeover_s", "min_copies",
  * "taken" (whether some of the sender's copies were taken over) and "gone": the queues whose copies the sender may take
  * over, each with "owner" and "certain". Without that flag, the owner is only silent. "restored" says of
- * the sender, and of each of those queues, that its copies are from a backup. */
+ * the sender, and of each of those queues, that its copies are from a backup.
+ *
+ * "silent" has the queues whose service has missed some beats, long before they are gone. Each has "owner", "restored",
+ * the "count" of its complete copies, and "takeover_in_s". Release 0.5.0 does not send it. */
 #define COPIES_BEAT_CALL "Roost/copiesBeat"
 /* The reply's data has a bytes32 id and a bytes32 mark for each copy, or with "taken" for each that was taken over. The
  * mark is the beginning of the head, and is empty if the copy is incomplete. The response has the server's "time_ms",

@@ -5,7 +5,7 @@
 #include "chars.h"
 #include "words.h"
 
-static const char *const queue_actions[] = { "list", "retry", "hold", "release", "delete", "status", "log" };
+static const char *const queue_actions[] = { "list", "copies", "retry", "hold", "release", "delete", "status", "log" };
 
 bool queue_id_is_valid(struct bytes text)
 {

@@ -10,10 +10,21 @@
 #define QUEUE_MAX_IDS 1000
 #define QUEUE_MAX_LISTED 10000
 #define QUEUE_MAX_VALUE 512 /* bytes */
+#define QUEUE_MAX_LOST 40   /* hosts whose copies are listed; the queue service reads 8 KiB of their status */
 #define QUEUE_TIMEOUT_S 300 /* for a response */
 
-/* Administrators may send the actions up to QUEUE_DELETE. The other two start streams for the frontend. */
-enum queue_action { QUEUE_LIST, QUEUE_RETRY, QUEUE_HOLD, QUEUE_RELEASE, QUEUE_DELETE, QUEUE_STATUS, QUEUE_LOG };
+/* Administrators may send the actions up to QUEUE_DELETE. The other two start streams for the frontend.
+ * QUEUE_COPIES lists the copies of lost hosts' mail, instead of the host's own. */
+enum queue_action {
+	QUEUE_LIST,
+	QUEUE_COPIES,
+	QUEUE_RETRY,
+	QUEUE_HOLD,
+	QUEUE_RELEASE,
+	QUEUE_DELETE,
+	QUEUE_STATUS,
+	QUEUE_LOG
+};
 
 /* A message must match every filter that is not empty. All texts are borrowed. */
 struct queue_request {
@@ -23,7 +34,7 @@ struct queue_request {
 	struct bytes sender, recipient; /* an address or "@DOMAIN"; the sender may be "<>" */
 	struct bytes state;             /* "waiting", "deferred" or "held" */
 	uint64_t min_age_s;
-	uint64_t limit;      /* of QUEUE_LIST */
+	uint64_t limit;      /* of QUEUE_LIST and QUEUE_COPIES */
 	struct bytes cursor; /* of QUEUE_LOG: the journal entry to start with */
 };
 

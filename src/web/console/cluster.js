@@ -12,16 +12,15 @@ import { graphsCard } from "./graphs.js";
 import { hostsCard } from "./hosts.js";
 import { mailPathCard } from "./mail-path.js";
 import { change, link, rowButton, showJob } from "./parts.js";
+import { problemDetails, problemList } from "./problems.js";
 
 const EVERY_MS = 3000;
 const MEMBER_STATES = { "in-sync": ["ok", "In sync"], behind: ["warning", "Behind"], down: ["critical", "Down"] };
 
 const optional = (value, format) => value === null ? quiet("–") : format(value);
 
-const advice = problem => problem.advice && h("p", quiet("Next: "), problem.advice);
-
-// A single problem that is also the headline is not listed again.
-const isOnlyProblem = ({ problems, headline }) => problems.length === 1 && problems[0].text === headline;
+// The problem whose title is the headline. Notices have none.
+const worstProblem = ({ problems: [first] }) => first?.severity === "notice" ? undefined : first;
 
 // A site on one host has nothing to tell apart, so it is described without the cluster's terms.
 const isSingle = ({ servers, frontends }) => servers.length === 1 && servers[0].members.length === 1 && frontends.length === 1;
@@ -30,19 +29,15 @@ const servedShare = ({ requests }) => requests?.total > 0 &&
 	`${percent(requests.served, requests.total)}% of ${count(requests.total, "request")} served in time in the last minute`;
 
 function verdict(status) {
-	const { severity, headline, time, servers, frontends, directory } = status;
+	const { severity, title, effect, time, servers, frontends, directory } = status;
+	const worst = worstProblem(status);
 	const extent = isSingle(status) ? "One copy of the mail" : `${count(servers.length, "server")} and ${count(frontends.length, "frontend")}`;
 	return h("section.verdict", { class: severity }, icon(severity),
-		h("div", h("span.unseen", { role: "status" }, `State of the cluster: ${severity}`), h("h2", headline),
-			isOnlyProblem(status) && advice(status.problems[0]),
+		h("div", h("span.unseen", { role: "status" }, `State of the cluster: ${severity}`), h("h2", title),
+			worst && [h("p", h("strong", effect)), problemDetails(worst)],
 			servedShare(status) && h("p", servedShare(status)),
 			h("p.quiet", `${extent}, checked at ${clock(time)}`)),
 		!(isSingle(status) && directory.up) && state(directory.up ? "ok" : "critical", directory.up ? "Directory is up" : "Directory is down"));
-}
-
-function problemList(problems) {
-	return h("section.card.problems", { "aria-label": "Problems", hidden: !problems.length }, problems.map(problem =>
-		h("div", state(problem.severity, [h("span.unseen", `${problem.severity}: `), h("strong", problem.text)]), advice(problem))));
 }
 
 function failOver(server, reload) {
@@ -153,7 +148,7 @@ function singleCard({ servers: [server], frontends: [frontend] }) {
 }
 
 function render(status, reload) {
-	return [verdict(status), problemList(isOnlyProblem(status) ? [] : status.problems), hostsCard(status),
+	return [verdict(status), problemList(status.problems.slice(worstProblem(status) ? 1 : 0)), hostsCard(status),
 		isSingle(status) ? singleCard(status) : [
 			h("div.columns.servers", status.servers.map(server => serverCard(server, status, reload))),
 			status.frontends.length > 0 && frontendCard(status, reload),

@@ -13,6 +13,7 @@ import { adminFactorsPage } from "./factors.js";
 import { folderPage, foldersPage } from "./folders.js";
 import { groupPage, groupsPage } from "./groups.js";
 import { jobPage, jobsPage } from "./jobs.js";
+import { problemPage } from "./problems.js";
 import { queuePage } from "./queue.js";
 import { restorePage } from "./restore.js";
 import { roomsPage } from "./rooms.js";
@@ -65,6 +66,7 @@ function pages(caller) {
 		{ path: "/groups/*", show: groupPage },
 		{ path: "/folders/*", show: folderPage },
 		{ path: "/jobs/*", show: jobPage },
+		isAdmin && { path: "/problems/*", show: problemPage },
 	];
 }
 

@@ -18,6 +18,10 @@ const CONFIRMATIONS = {
 	delete: ["Delete", "Deleted mail is lost for all of its remaining recipients. It cannot be restored, and its sender is not notified."],
 };
 
+const isLost = host => typeof host.copies === "number";
+
+const takeoverTime = host => host.takeover_in_s > 0 ? `in ${duration(host.takeover_in_s)}` : "as soon as possible";
+
 const problemsOf = ({ hosts }) => hosts.filter(host => host.reason).map(host => `${host.name}: ${host.reason}`);
 
 const omissionsOf = ({ hosts }) => hosts.filter(host => host.state === "no_queue").map(host => `${host.name} has no queue_socket, so its MTA is not included.`);
@@ -59,16 +63,32 @@ function listActions(filters, reload) {
 		confirmed("Hold all", "hold"), confirmed("Release all", "release"), isFiltered && confirmed("Delete all", "delete")];
 }
 
+function lostHostBanner(host) {
+	return banner("warning", h("strong", host.copies > 0 ? "This list has copies of a lost host's mail." : "A host is down."), h("p", `${host.name}: ${host.reason}.`),
+		host.copies > 0 && h("p", `Another host takes over the copies ${takeoverTime(host)}. Until then, they cannot be changed.`));
+}
+
+function stateOf(message, hosts) {
+	const age = h("p", quiet(`${duration(message.age_s)} old`));
+	if (!message.copy)
+		return [state(...STATES[message.state]), age];
+	const host = hosts.find(({ name }) => name === message.host);
+	const isHeld = message.state === "held";
+	return [state(STATES[message.state][0], isHeld ? "Held copy" : "Copy"), age, h("p", quiet(`${isHeld ? "Taken over" : "Sent"} ${takeoverTime(host)}`))];
+}
+
 function render(filters, queue, reload) {
-	const { messages } = queue;
+	const { messages, hosts } = queue;
+	const unknown = problemsOf({ hosts: hosts.filter(host => !isLost(host)) });
 	const about = [messages.length < queue.count && `The oldest ${messages.length} are shown.`, ...omissionsOf(queue)].filter(Boolean).join(" ");
-	return [!queue.complete && banner("warning", h("strong", "This list is incomplete."), problemsOf(queue).map(text => h("p", text))),
-		card(count(queue.count, "message"), { about, actions: messages.length > 0 && listActions(filters, reload) },
+	return [unknown.length > 0 && banner("warning", h("strong", "This list is incomplete."), unknown.map(text => h("p", text))),
+		hosts.filter(isLost).map(lostHostBanner),
+		card(count(queue.count, "message"), { about, actions: messages.some(m => !m.copy) && listActions(filters, reload) },
 			!messages.length ? empty("No messages were found.") : table([
 				{ title: "Message", kind: "tight", cell: m => [h("p", link(path`/trace?id=${m.id}`, m.id)), h("p", quiet(`${m.host}, ${size(m.size)}`))] },
-				{ title: "State", kind: "tight", cell: m => [state(...STATES[m.state]), h("p", quiet(`${duration(m.age_s)} old`))] },
+				{ title: "State", kind: "tight", cell: m => stateOf(m, hosts) },
 				{ title: "Envelope", kind: "long", cell: envelopeOf },
-				{ kind: "actions", cell: m => messageActions(m, reload) },
+				{ kind: "actions", cell: m => !m.copy && messageActions(m, reload) },
 			], messages))];
 }
 

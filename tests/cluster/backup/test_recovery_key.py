@@ -43,8 +43,13 @@ def test_only_the_recovery_key_restores_the_files(site, tmp_path):
     assert "need the recovery key" in site.run("restore", "--cluster", on=site.safe, status=1)
     assert "wrong key" in site.run("restore", "--cluster", "--recovery-key", site.key, on=site.safe, status=1)
     assert "new-secrets" not in site.wipe_and_restore("--recovery-key", elsewhere)
+    assert "old secrets" not in site.run("status")
     add_key(elsewhere)
     assert "older than your newest recovery key" in site.wipe_and_restore("--recovery-key", elsewhere)
+    assert "WARNING:  A restore has brought back old secrets" in site.run("status")
+    for mark in Path(site.dir).rglob("old-secrets-restored"):
+        mark.unlink()
+    assert "old secrets" not in site.run("status")
     assert message in site.mail("fred") and empty.read_bytes() == b""
     shutil.rmtree(tmp_path / "backups/hosts")
     assert "the files of no host" in site.run("backup", "--test", on=site.safe)

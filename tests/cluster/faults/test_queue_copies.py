@@ -3,6 +3,7 @@ import contextlib
 import json
 import shutil
 import signal
+import time
 
 import pytest
 
@@ -108,6 +109,51 @@ def test_a_member_on_the_same_host_is_no_copy_and_min_copies_defers():
         replica.start()
         wait_for(lambda: "error" not in one.status(), "the error ends", 60)
         one.receive()
+
+
+def lose_directory_and_replica(m, host):
+    """As in the reboot of one of two hosts. HOST has received no mail before, so its milter has no link yet."""
+    master = m.master()
+    replica = next(member for member in m.members.values() if member is not master)
+    wait_for((host.dir / "roost/known").exists, "the server has answered")
+    m.kill_replica(master, replica)
+    m.mupdate.kill()
+    return replica
+
+
+@pytest.mark.parametrize("min_copies, reply", [(1, "c"), (2, "y451 ")])
+def test_mail_does_not_wait_for_a_missing_directory_and_is_copied_again_afterwards(min_copies, reply):
+    with cluster(queue_takeover_s=300, min_copies=min_copies) as m:
+        one = m.host("one")
+        replica = lose_directory_and_replica(m, one)
+        (one.dir / "active" / one.receive(reply=reply)).unlink(missing_ok=True)
+        wait_for(lambda: "error" in one.status(), "the outage lasts", 60)
+        began = time.monotonic()
+        one.receive(reply=reply)
+        assert time.monotonic() - began < 4
+        m.mupdate.start()
+        replica.start()
+        wait_for(lambda: "error" not in one.status(), "the error ends", 60)
+        one.settle()
+        one.receive()
+        one.stop()
+        new = m.host("new", "one")
+        wait_for(lambda: contents(new) == contents(one), "each accepted message had a copy", 60)
+
+
+def test_a_failing_keeper_does_not_keep_new_mail_from_its_copy_after_the_directory_has_returned():
+    with cluster(queue_takeover_s=300, min_copies=2) as m:
+        one = m.host("one")
+        replica = lose_directory_and_replica(m, one)
+        (one.dir / "maildrop").rmdir()
+        (one.dir / "maildrop").symlink_to("maildrop")
+        wait_for(lambda: "upkeep_error" in one.status(), "the queue cannot be scanned", 60)
+        for _ in range(4):  # each waits five seconds for the directory
+            one.receive(reply="y451 ")
+        m.mupdate.start()
+        replica.start()
+        (one.dir / "incoming" / (queue_id := new_id())).write_bytes(queue_file(queue_id, ["pat@example.net"], has_sizes=False))
+        wait_for(lambda: one.ask_milter(queue_id) == "c", "a message gets its copy", 60, pause=1)
 
 
 def test_a_running_host_keeps_its_mail_and_one_with_an_empty_disk_gets_it_back():

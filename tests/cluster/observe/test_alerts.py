@@ -1,81 +1,16 @@
 """The operator gets one mail when a problem has lasted, and one at its end (docs/reference/status.md). A round takes one second here."""
 import contextlib
-import email
-import email.policy
-import json
 import pathlib
 import shutil
 import signal
 
 import pytest
 
-import mta
-from event_receiver import Handler, Receiver
+from alerting import OUTSIDE, POSTMASTER, alerting, labels, mails, page, pass_rounds, sender, wait_mail, watchers, words
 from host_records import planned, write_joined, write_plan, write_reports
 from local import delivery_code
-from roost import Murder, http, kill_together, reload, roost, send_signal, status, wait_for
-
-POSTMASTER, OUTSIDE = "postmaster@example.org", "pat@example.net"
-
-
-class PingHandler(Handler):
-    def do_GET(self):
-        self.server.pings += 1
-        self.send_response(self.server.status)
-        self.end_headers()
-
-
-def watchers(m):
-    return [d for d in (*m.members.values(), m.mupdate) if d.process]
-
-
-def page(daemon):
-    code, text = http(f"127.0.0.1:{daemon.admin}", "/alerts.json")
-    return json.loads(text) if code == 200 else {}
-
-
-def sender(m):
-    """Waits until one daemon sends, and all have its list."""
-    def find():
-        pages = {d: page(d) for d in watchers(m)}
-        senders = [d for d, p in pages.items() if p.get("sender")]
-        return all(pages.values()) and len({str(sorted(map(str, p["problems"]))) for p in pages.values()}) == 1 and len(senders) == 1 and senders[0]
-    return wait_for(find, "one sender", 60, pause=0.2)
-
-
-@contextlib.contextmanager
-def alerting(members=("backenda1", "backenda2"), to=f"{POSTMASTER} {OUTSIDE}", delay_s=5):
-    """Each daemon has its own MTA, and all of these append to m.mails."""
-    m = Murder(backends={"backenda": list(members)})
-    m.add_directory_status()
-    with Receiver() as m.hook:
-        m.hook.RequestHandlerClass, m.hook.pings, m.mails = PingHandler, 0, []
-        for d in *m.members.values(), m.mupdate:
-            d.mta = mta.Smtp()
-            d.mta.accepted = m.mails
-            m.companions.append(d.mta)
-            d.values.update(alerts="yes", alert_to=to, alert_delay_s=delay_s, smtp_host=d.mta.address, webhook_url=m.hook.url, alert_ping_url=m.hook.url)
-        with m:
-            m.add_frontend()
-            m.wait_master()
-            yield m
-
-
-def mails(m, to=OUTSIDE):
-    return [email.message_from_bytes(mail.text, policy=email.policy.default) for mail in m.mails if mail.recipients == [to]]
-
-
-def labels(m, to=OUTSIDE):
-    return [mail["Subject"].split()[1] for mail in mails(m, to)]
-
-
-def wait_mail(m, count, to=OUTSIDE):
-    return wait_for(lambda: mails(m, to)[count - 1:], f"mail {count}", 90, pause=0.2)[0]
-
-
-def pass_rounds(m, count):
-    goal = m.hook.pings + count
-    wait_for(lambda: m.hook.pings >= goal, "rounds with a ping", 90, pause=0.2)
+from queue_copies import CopyingHost
+from roost import Murder, kill_together, reload, roost, send_signal, status, wait_for
 
 
 def kinds(m):
@@ -108,7 +43,7 @@ def test_a_host_that_is_lost_and_replaced_is_mailed_once():
         member = sender(m)
         number = int(member.name[-1])
         kill_together(member, m.frontends[number - 1])
-        assert f"The host host{number}.example.org is down" in wait_mail(m, 1)["Subject"]
+        assert wait_mail(m, 1)["Subject"] == f"[example.org] WARNING: Host host{number}.example.org is down"
         hosts[number - 1] = planned(number, name="new.example.org", key="new")
         write_plan(m, hosts, 2)
         pass_rounds(m, 8)
@@ -119,8 +54,33 @@ def test_a_host_that_is_lost_and_replaced_is_mailed_once():
         assert labels(m) == ["WARNING:"] and "frontend_down" in kinds(m)
         m.frontends[number - 1].start()
         assert "All is well" in wait_mail(m, 2).get_content()
+        assert mails(m)[1]["Subject"].endswith(f"Host host{number}.example.org has been replaced")
         pass_rounds(m, 7)
         assert labels(m) == ["WARNING:", "ENDED:"] and len(m.hook.events("vnd.roost.alert.problem.began")) == 1
+
+
+def test_the_mails_about_a_lost_host_count_its_queue():
+    with alerting(queue_takeover_s=8, delay_s=20) as m, contextlib.ExitStack() as undo:
+        hosts = {n: undo.enter_context(contextlib.closing(CopyingHost(m, f"frontend{n}"))) for n in (2, 3)}
+        fronts = {n: m.add_frontend({"queue_socket": host.queue.socket}) for n, host in hosts.items()}
+        write_joined(m, [planned(1, mupdate=True), planned(2), planned(3, members=[])])
+        for _ in range(3):
+            hosts[3].receive()
+        (hosts[2].dir / "stopped").touch()  # so it takes nothing over yet
+        hosts[3].stop()
+        fronts[3].kill()
+        first = wait_mail(m, 1)
+        assert (first["Subject"], first["Roost-Problems"]) == ("[example.org] WARNING: Host host3.example.org is down", "host_down")
+        assert words(first).startswith("Some users may be affected. No mail is lost. ") and "3 messages of its queue wait as copies" in words(first)
+        m.hook.wait("vnd.roost.alert.problem.began", **{"vnd.roost.title": "Host host3.example.org is down", "vnd.roost.kind": "host_down"})
+        (hosts[2].dir / "stopped").unlink()
+        wait_for(lambda: len(hosts[2].files()) == 3, "the takeover")
+        hosts[3].boot()
+        fronts[3].start()
+        end = wait_mail(m, 2)
+        assert end["Subject"] == "[example.org] ENDED: Host host3.example.org is back"
+        assert "3 messages from the queue of frontend3 have been taken over" in words(end)
+        assert "is down" not in words(end) and "wait" not in words(end)
 
 
 def test_the_survivor_of_two_hosts_mails_once_without_the_directory():
@@ -132,7 +92,8 @@ def test_the_survivor_of_two_hosts_mails_once_without_the_directory():
         write_joined(m, [planned(n, mupdate=n == number) for n in (1, 2)])
         lost = m.mupdate, member, m.frontends[number - 1]
         kill_together(*lost)
-        text = " ".join(wait_mail(m, 1).get_content().split())
+        text = words(wait_mail(m, 1))
+        assert text.startswith("Users are not served. ") and len(mails(m)[0]["Subject"]) <= 78
         assert f"The host host{number}.example.org is down" in text and "roost host alone" in text
         wait_for(lambda: status(m.members[f"backenda{3 - number}"])["lost_s"]["mupdate"] > 200, "other problems have had time", 300, pause=5)
         assert len(mails(m)) == 1
@@ -156,14 +117,18 @@ def test_maintenance_is_not_mailed():
 
 def test_the_directory_reports_the_only_member_and_stops_the_ping():
     with alerting(["backenda1"]) as m:
+        m.create_user("fred")
         pass_rounds(m, 1)
         m.first.kill()
         assert sender(m) is m.mupdate
         pings = m.hook.pings
         assert "backenda" in wait_mail(m, 1)["Subject"] and m.hook.pings == pings
+        assert delivery_code(m.frontends[0], "fred", b"Subject: test\r\n\r\n") // 100 == 4
         m.first.start()
+        wait_for(lambda: delivery_code(m.frontends[0], "fred", b"Subject: test\r\n\r\n") == 250, "the repeated delivery")
         assert "All is well" in wait_mail(m, 2).get_content()
         pass_rounds(m, 7)
+        assert [words(mail).partition(".")[0] for mail in mails(m)] == ["Users are not served", "Users are served, and no mail is lost"]
         assert labels(m) == ["CRITICAL:", "ENDED:"] and sender(m) is m.first
 
 
@@ -179,7 +144,7 @@ def test_a_restart_of_all_senders_repeats_nothing():
         pass_rounds(m, 12)
         assert labels(m) == ["WARNING:"]
         spare.start()
-        assert "ENDED: frontend2" in wait_mail(m, 2)["Subject"]
+        assert "ENDED: Frontend frontend2 is back" in wait_mail(m, 2)["Subject"]
 
 
 def test_a_frozen_sender_is_replaced():
@@ -212,7 +177,7 @@ def test_an_unsent_mail_is_shown_and_leaves_through_any_mta():
 def test_a_refused_address_neither_delays_nor_repeats_the_others_mail():
     with alerting(to=f"never@example.org {OUTSIDE}") as m:
         m.add_frontend().kill()
-        assert "550 nobody" in wait_mail(m, 2)["Subject"]
+        assert "550 nobody" in words(wait_mail(m, 2))
         pass_rounds(m, 12)
         assert len(m.mails) == 2
         done = roost("test-alert", m.first, status=1)
@@ -280,11 +245,11 @@ def test_a_reload_turns_alerts_on_and_off():
             wait_for(lambda: page(m.first).get("sender", False) == (value == "yes"), f"alerts: {value}")
 
 
-@pytest.mark.parametrize("values, words", [({"alert_to": "fred"}, "NAME@DOMAIN"), ({"alert_to": "a@b>,c@d"}, "NAME@DOMAIN"), ({"alert_to": "a@b " * 5}, "more than 4"),
+@pytest.mark.parametrize("values, error", [({"alert_to": "fred"}, "NAME@DOMAIN"), ({"alert_to": "a@b>,c@d"}, "NAME@DOMAIN"), ({"alert_to": "a@b " * 5}, "more than 4"),
                                            ({"alert_to": "a@b"}, "needs smtp_host"), ({"alert_to": "a@b", "alert_ping_url": "ftp://localhost/"}, "http or https"),
                                            ({}, "--alerts")])
-def test_bad_settings_are_named(values, words):
+def test_bad_settings_are_named(values, error):
     member = Murder().first
     member.values.update(alerts="yes", **values)
     member.write()
-    assert words in roost("test-alert", member, status=1).stderr
+    assert error in roost("test-alert", member, status=1).stderr

@@ -61,7 +61,7 @@ def test_an_unreadable_status_is_not_ok(m):
     for d in m.frontends[0], *m.pair():
         with schedule.faults(f"mute,command:*,*:{d.name}"):
             result = run_status(m, "--check")
-        assert result.returncode == 1 and f"WARNING:  {d.name} is connected, but its status cannot be read" in result.stdout
+        assert result.returncode == 1 and f"cannot be read\n          {d.name} is connected, but its status cannot be read" in result.stdout
 
 
 def test_a_frontend_without_a_status_port_is_not_ok(m):
@@ -88,7 +88,8 @@ def test_a_wrong_key_that_fails_every_select_is_critical(m, key, explanation):
     reconfigure(m.members.values(), **{key: right[::-1]})
     wait_for(is_reported, "the status reports it", 15)
     for result in run_status(m), m.roost("top", m.first), (check := run_status(m, "--check")):
-        assert result.stdout.startswith("CRITICAL: The users of backenda have not been served for")
+        assert result.stdout.startswith("CRITICAL: The users of backenda are not served\n          The users of backenda have not been served for")
+    assert check.stdout.count("CRITICAL:") == 1 and "EFFECT:   Users are not served. Mail may be delayed, but none is lost." in check.stdout
     assert check.returncode == 2 and explanation in " ".join(check.stdout.split()), check.stdout
     reconfigure(m.members.values(), **{key: right})
     for c in clients:
@@ -96,6 +97,37 @@ def test_a_wrong_key_that_fails_every_select_is_critical(m, key, explanation):
             assert any(line.startswith(b"a ") for line in c.f)
     wait_for(lambda: all([select(m, user) for user in USERS]), "both are served")
     wait_problems(m.frontends[0])
+
+
+def test_the_failures_of_one_user_are_a_warning(m):
+    def fail_deliveries(user):
+        with contextlib.closing(Lmtp(f"127.0.0.1:{m.frontends[0].lmtp}")) as c:
+            for _ in range(5):
+                assert c.deliver("pat@example.net", [user], b"Subject: x\r\n\r\n" + b"text\r\n" * 1000)[0][0] // 100 == 4
+    reconfigure(m.members.values(), maxmessagesize=2048)
+    wait_for(lambda: all("maxmessagesize" in get(d, "/status.json")[1] for d in m.members.values()), "the backends have reloaded")
+    fail_deliveries("fred")
+    result = run_status(m, "--check")
+    assert result.returncode == 1 and result.stdout.startswith("WARNING:  Some users of backenda are not served"), result.stdout
+    assert "Only one user is known to be affected" in " ".join(result.stdout.split()) and "its disks" not in result.stdout
+    fail_deliveries("bob")
+    wait_for(lambda: ("users_not_served", "backenda") in problems(m.frontends[0]), "two users are critical")
+
+
+@needs_scheduler
+def test_an_overload_that_comes_and_goes_is_one_steady_problem(m):
+    def is_slow():
+        return ("service_slow", "backenda") in problems_after_deliveries(m)
+    with schedule.faults("disk,backend:*/*,3000"):
+        wait_for(is_slow, "the delay is reported")
+    wait_for(lambda: not is_slow(), "its first end is reported")
+    for _ in range(3):
+        with schedule.faults("disk,backend:*/*,3000"):
+            wait_for(is_slow, "the delay is reported again")
+            assert is_slow()
+        assert all(is_slow() for _ in range(5))
+    assert "on and off" in problems(m.frontends[0])["service_slow", "backenda"]
+    wait_for(lambda: not is_slow(), "the warning ends", 90, pause=5)
 
 
 @needs_scheduler
@@ -108,7 +140,7 @@ def test_slow_disks_on_both_members_are_reported_and_move_nothing(m):
         text = wait_for(lambda: problems_after_deliveries(m).get(("service_slow", "backenda")), "the delay is reported")
         assert "deliveries through frontend1" in text and "mean wait" in text
         result = run_status(m, "--check")
-        assert result.returncode == 1 and result.stdout.startswith("WARNING:  The users of backenda have been served slowly")
+        assert result.returncode == 1 and result.stdout.startswith("WARNING:  backenda is slow\n          The users of backenda have been served slowly")
         assert "served in time" in get(front, "/")[1]
         report = Api(f"127.0.0.1:{front.api}", basic("admin", PASSWORD)).get("/status")
         assert report["requests"]["total"] > report["requests"]["late"] == report["servers"][0]["requests"]["late"] > 0

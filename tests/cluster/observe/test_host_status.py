@@ -2,10 +2,11 @@
 import contextlib
 import json
 import shutil
+import time
 
 from api import Api, basic
 from host_records import keep_backups_on, planned, write_joined, write_plan, write_reports
-from roost import PASSWORD, Murder, http, kill_together, metrics_of, wait_for
+from roost import PASSWORD, Murder, http, kill_together, metrics_of, reload, wait_for
 
 
 @contextlib.contextmanager
@@ -67,6 +68,10 @@ def test_a_lost_host_is_one_problem_on_every_display():
         assert m.json("status")["hosts"][1] == health(m.mupdate)["hosts"][1] == api(front).get("/status")["hosts"][1] == {
             "id": 2, "name": "host2.example.org", "state": "down", "severity": "warning", "running": False, "frontend": "frontend2",
             "members": [{"server": "backenda", "name": "backenda2"}], "mupdate": False, "backups": False, "addresses": ["192.0.2.2"], "error": None}
+        report = health(front)
+        assert report["title"] == "Host host2.example.org is down" and report["problems"][0]["end_title"] == "Host host2.example.org is back"
+        assert report["problems"][0]["page"] == "reference/problems.md#host_down"
+        assert report["effect"] == "Some users may be affected. It is not known whether all mail is safe.", "DNS has the host, and its queue has no copies"
         assert "host2.example.org down backenda2, frontend2" in " ".join(m.roost("status").split())
         assert "host2.example.org</th><td class=state><span>down" in http(f"127.0.0.1:{front.admin}", "/")[1]
         for daemon in front, m.first, m.mupdate:
@@ -75,22 +80,42 @@ def test_a_lost_host_is_one_problem_on_every_display():
 
         hosts[1]["maintenance"] = True
         write_plan(m, hosts, 2)
-        wait_problems(front, "host_maintenance")
+        wait_problems(front, "host_maintenance", "host_applying")
         assert m.roost("status", "--check").startswith("OK: All is well") and states(m) == ["behind", "maintenance"]
 
         hosts[1] = planned(2, name="new.example.org", key="new")
         write_plan(m, hosts, 3)
-        assert "roost setup invite new.example.org | ssh root@new.example.org roost setup join" in wait_problems(front, "host_awaited")
+        assert "roost setup invite new.example.org | ssh root@new.example.org roost setup join" in wait_problems(front, "host_awaited", "host_applying")
         assert states(m)[1] == "invited"
         m.members["backenda2"].start()
         m.frontends[1].start()
-        wait_problems(front, "host_not_joined")
+        wait_problems(front, "host_not_joined", "host_applying")
         write_reports(m, hosts, 3, error="no <b>room\x1b[2J" + "é" * 5000)
         assert "no <b>room?[2J" in wait_problems(front, "host_plan_failed", "host_plan_failed")
         assert "<b>room" not in http(f"127.0.0.1:{front.admin}", "/")[1] and "\x1b" not in m.roost("status")
         write_reports(m, hosts, 3)
         wait_problems(front)
         assert states(m) == ["up", "up"]
+
+
+def test_a_reboot_is_a_maintenance_for_ten_minutes():
+    with two_hosts() as m:
+        hosts = [planned(1), planned(2)]
+        write_joined(m, hosts)
+        kill_together(m.members["backenda2"], m.frontends[1])
+        for age_s, kind in (0, "host_maintenance"), (601, "host_down"), (540, "host_maintenance"), (-3600, "host_down"):
+            write_reports(m, hosts[1:], 1, reboot=int(time.time()) - age_s)
+            assert ("is rebooting" in wait_problems(m.frontends[0], kind)) == (kind == "host_maintenance")
+
+
+def test_the_reboot_of_the_only_directory_advises_no_command_that_needs_it():
+    with two_hosts() as m:
+        hosts = [planned(1), planned(2, mupdate=True)]
+        write_joined(m, hosts)
+        write_reports(m, hosts[1:], 1, reboot=int(time.time()))
+        assert "roost host maintenance" in wait_problems(m.frontends[0], "host_maintenance")
+        m.mupdate.kill()
+        wait_for(lambda: [p for p in health(m.frontends[0])["problems"] if "is rebooting" in p["text"] and "roost host" not in p["advice"]], "the advice changes", pause=0.5)
 
 
 def test_the_survivor_of_two_reports_without_the_directory():
@@ -115,8 +140,20 @@ def test_the_survivor_of_two_reports_without_the_directory():
         wait_for(lambda: "backenda waits for" in m.roost("status", check=False), "the member has joined the new directory", pause=0.5)
         m.roost("promote", "backenda", "backenda2", "--yes")
         write_plan(m, [planned(1), planned(2, mupdate=True)], 1001)
-        text = wait_problems(m.mupdate, "host_down", timeout=60)
+        text = wait_problems(m.mupdate, "host_down", "host_applying", timeout=60)
         assert "host1.example.org is down" in text and "It had backenda1, frontend1 and a mail queue" in text and "alone" not in text
+
+
+def test_the_holder_of_the_service_address_is_named():
+    with two_hosts() as m:
+        write_joined(m, [planned(1, mupdate=True), planned(2)])
+        assert "service address" not in m.roost("status")
+        for front in m.frontends:
+            reload(front, service_address="192.0.2.40")
+        assert "The service address 192.0.2.40 is on no host\n" in m.roost("status") and m.json("status")["service_address_on"] == []
+        reload(m.frontends[1], service_address="127.0.0.1")
+        assert "The service address 127.0.0.1 is on host2.example.org\n" in m.roost("status")
+        assert m.json("status")["service_address_on"] == ["host2.example.org"]
 
 
 def test_backups_that_are_missing_or_out_of_reach():
@@ -147,6 +184,11 @@ def test_a_host_that_stays_behind_the_plan():
         write_joined(m, hosts)
         write_plan(m, hosts, 2)
         write_reports(m, hosts[:1], 2)
-        wait_problems(m.first)
-        assert states(m) == ["up", "behind"]
+        wait_problems(m.first, "host_applying")
+        assert states(m) == ["up", "behind"] and "NOTICE:   Host host2.example.org is applying a change" in m.roost("status", "--check")
+        m.frontends[1].stop()
+        wait_for(lambda: "frontend2 down" in wait_problems(m.first, "host_applying"), "the restart is reported")
+        assert health(m.first)["severity"] == "warning"
+        m.frontends[1].start()
+        wait_for(lambda: health(m.first)["severity"] == "notice", "the restart has ended")
         assert "changed 5 min ago" in wait_problems(m.first, "host_behind", timeout=400, pause=20)

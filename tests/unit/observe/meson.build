@@ -2,4 +2,5 @@ unit_tests = {
   'alert_list': ['admin'],
   'gather': ['admin'],
   'health': ['admin'],
+  'problem_kind': ['health'],
 }

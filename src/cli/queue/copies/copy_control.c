@@ -1,5 +1,6 @@
-/* copy_control.c - answers a request of one word with lines of the service's status (docs/internals/formats.md "Copies
- * of the mail queue"). A request other than "status" is in force until its connection ends. */
+/* copy_control.c - serves the control socket (docs/internals/formats.md "Copies of the mail queue"). A request of one
+ * word gets lines of the service's status, and an order is in force until its connection ends. */
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "clock.h"
@@ -7,7 +8,6 @@
 #include "json.h"
 
 #define TROUBLE_GRACE_MS 15000 /* a shorter one, such as a failover, is not reported */
-#define MAX_CONTROL_REQUEST 32
 #define PROGRESS_PAUSE_MS 1000
 
 static const struct copy_trouble *lasting_trouble(const struct copy_service *s, uint64_t grace_ms)
@@ -36,6 +36,13 @@ static void write_copy_status(const struct copy_service *s, uint64_t grace_ms, s
 	json_key_u64(to, "remaining", s->figures.remaining);
 	json_key_u64(to, "probe_age_s", (clock_mono_ms() - s->probe_ms) / 1000);
 	json_key_bool(to, "proved", s->proved_ms != 0);
+	if (s->lost_queues != NULL) {
+		char *text = json_dumps(s->lost_queues, JSON_COMPACT);
+
+		json_key(to, "lost");
+		buffer_add_str(to, text != NULL ? text : "{}");
+		free(text);
+	}
 	if (s->no_proof.since_ms != 0)
 		json_key_string(to, "proof_error", bytes_of(s->no_proof.why.what));
 	if (trouble != NULL)
@@ -81,11 +88,23 @@ static void serve_lasting_request(struct copy_service *s, unsigned *requests, in
 	(void)pthread_mutex_unlock(&s->lock);
 }
 
+static void serve_listing(const struct copy_service *s, struct bytes text, int fd)
+{
+	struct buffer response = { 0 };
+	struct queue_request r;
+
+	if (!queue_request_parse(text, &r, NULL) || r.action != QUEUE_COPIES)
+		return;
+	copy_listing_write(s, &r, &response);
+	(void)queue_write(fd, buffer_bytes(&response));
+	buffer_fini(&response);
+}
+
 void copy_control_serve(struct copy_service *s, int fd)
 {
 	struct buffer text = { 0 };
-	const struct bytes request = queue_read(fd, MAX_CONTROL_REQUEST, &text) ? bytes_trim(buffer_bytes(&text))
-	                                                                        : BYTES_NONE;
+	const struct bytes request = queue_read(fd, QUEUE_MAX_REQUEST, &text) ? bytes_trim(buffer_bytes(&text))
+	                                                                      : BYTES_NONE;
 
 	if (bytes_equal_str(request, "status"))
 		(void)send_copy_status(s, TROUBLE_GRACE_MS, fd);
@@ -93,5 +112,7 @@ void copy_control_serve(struct copy_service *s, int fd)
 		serve_lasting_request(s, &s->hand_overs, fd);
 	else if (bytes_equal_str(request, "drop-damaged"))
 		serve_lasting_request(s, &s->drops_of_damaged, fd);
+	else if (request.n > 0)
+		serve_listing(s, buffer_bytes(&text), fd);
 	buffer_fini(&text);
 }

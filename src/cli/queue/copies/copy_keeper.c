@@ -164,6 +164,10 @@ static bool send_beat(struct copy_service *s, bool is_leaving, struct fault *why
 	} else if (s->call.is_too_old && !may_be_taken_over_soon(s)) {
 		s->contact_ms = sent_ms; /* such a master gives no copy away */
 	}
+	(void)pthread_mutex_lock(&s->lock);
+	json_decref(s->lost_queues);
+	s->lost_queues = copy_lost_queues(response);
+	(void)pthread_mutex_unlock(&s->lock);
 	s->next_beat_ms = ok ? sent_ms + beat_pause_ms(s) : clock_mono_ms() + RETRY_PAUSE_MS;
 	json_decref(response);
 	return note_outcome(s, &s->no_contact, ok, why);
@@ -456,6 +460,8 @@ static uint64_t run_keeper_round(struct copy_service *s, bool is_stopping)
 		s->is_compared = false;
 		s->next_beat_ms = 0;
 	}
+	if (!r.has_more)
+		copy_history_record(s);
 	copy_proof_continue(s);
 
 	(void)pthread_mutex_lock(&s->lock);

@@ -5,6 +5,7 @@
 
 #include "clock.h"
 #include "copy_service.h"
+#include "directory_link.h"
 #include "file.h"
 #include "milter.h"
 
@@ -17,6 +18,19 @@
 static bool is_store_out_of_reach(const struct copy_service *s)
 {
 	return s->no_contact.since_ms != 0 && clock_mono_ms() >= s->no_contact.since_ms + OUTAGE_PATIENCE_MS;
+}
+
+/* With the lock held. The keeper's link outlasts the directory, but opening LINK would wait for that in vain. The
+ * keeper's next successful test ends this state, so it does not apply while the keeper's rounds fail. */
+static bool is_opening_futile(const struct copy_service *s, const struct copy_link *link)
+{
+	if (s->no_copies.since_ms == 0 || clock_mono_ms() < s->no_copies.since_ms + OUTAGE_PATIENCE_MS)
+		return false;
+	if (s->no_upkeep.since_ms != 0)
+		return false;
+	if (link->call.client != NULL && link->epoch == s->epoch)
+		return false;
+	return directory_link_connection(directory_link_shared()) == 0;
 }
 
 /* With the lock held. The first free link is preferred, so that the others stay unopened. */
@@ -32,6 +46,10 @@ static struct copy_link *borrow_copy_link(struct copy_service *s, struct fault *
 		for (struct copy_link *link = s->links; link < s->links + COPY_LINKS; link++) {
 			if (link->is_used || !s->has_met_server)
 				continue;
+			if (is_opening_futile(s, link)) {
+				*why = s->no_copies.why;
+				return NULL;
+			}
 			if (link->epoch != s->epoch) /* the former master's host may be silent */
 				master_call_choose_server(&link->call, config_string(s->config, "queue_copy_server"));
 			link->epoch = s->epoch;

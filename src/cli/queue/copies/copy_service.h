@@ -94,6 +94,7 @@ struct copy_service {
 	struct copy_proof proof;
 	uint64_t probe_ms, proved_ms; /* of the last probe, or the start; of the last proof, or 0 */
 	struct copy_trouble no_proof;
+	json_t *lost_queues; /* copy_lost_queues() of the last beat */
 
 	/* The keeper's. */
 	struct master_call call;
@@ -107,6 +108,8 @@ struct copy_service {
 	bool is_leaving;            /* the master knows that */
 	json_t *gone;               /* from the last beat */
 	struct map damaged;         /* "OWNER/ID" */
+	json_t *unrecorded;         /* the numbers of messages taken over that the history lacks, by frontend */
+	uint64_t next_record_ms;
 };
 
 /* ---- copy_service.c ---- */
@@ -145,6 +148,14 @@ bool copy_open_head(const struct copy_service *s, const char *id, struct bytes h
 bool copy_call(const struct copy_service *s, struct master_call *call, const char *method, json_t *arguments,
                struct bytes data, json_t **response_r, struct fault *why);
 
+/* The frontend's name in the name of a queue. */
+struct bytes copy_frontend_of(const char *owner);
+
+enum fetch_result { FETCH_DONE, FETCH_GONE, FETCH_DAMAGED, FETCH_FAILED };
+/* Fetch and verify the copy ID of the queue OF, into the empty buffer FILE. WHY is set with FETCH_FAILED. */
+enum fetch_result copy_fetch(const struct copy_service *s, struct master_call *call, const char *of, const char *id,
+                             struct buffer *file, struct copy_mark *mark_r, struct fault *why);
+
 /* Records that are sent together. */
 struct copy_batch {
 	const struct copy_service *service;
@@ -166,6 +177,8 @@ struct copy_list {
 	struct listed_copy *at;
 	size_t count;
 };
+/* Read the REPLY to COPIES_LIST_CALL into A. */
+bool copy_list_parse(struct bytes reply, struct arena *a, struct copy_list *list_r, struct fault *why);
 /* The copies of the queue OF, or those that were taken over from it, in A. These two use the keeper's link. */
 bool copy_list_read(struct copy_service *s, const char *of, bool is_taken, struct arena *a, struct copy_list *list_r,
                     struct fault *why);
@@ -229,6 +242,21 @@ bool copy_take_over(struct copy_service *s, uint64_t end_ms, bool *has_more, str
 bool copy_recover(struct copy_service *s, struct copy_list own, struct fault *why);
 /* Drop the copies that were found damaged. */
 bool copy_drop_damaged(struct copy_service *s, struct fault *why);
+
+/* ---- copy_listing.c ---- */
+
+/* Sum up the queues that are "silent" in the response BEAT: an object with "count" and "takeover_in_s" for each
+ * frontend. The caller owns it. NULL: the master has not sent them. */
+json_t *copy_lost_queues(const json_t *beat);
+/* Append the response to R, a request for QUEUE_COPIES. This uses a link of its own. */
+void copy_listing_write(const struct copy_service *s, const struct queue_request *r, struct buffer *to);
+
+/* ---- copy_history.c: for the keeper ---- */
+
+/* Count messages that this host has taken over from FRONTEND. */
+void copy_history_count(struct copy_service *s, struct bytes frontend, size_t count);
+/* Write the counts into the cluster's history. After a failure, a later call tries again. */
+void copy_history_record(struct copy_service *s);
 
 /* ---- copy_proof.c ---- */
 

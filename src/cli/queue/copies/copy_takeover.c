@@ -12,7 +12,6 @@
 
 #include "clock.h"
 #include "copy_service.h"
-#include "cursor.h"
 #include "file.h"
 #include "log.h"
 #include "words.h"
@@ -21,8 +20,6 @@
 #define MAX_CLAIMED_BYTES (64u << 20)
 #define MAX_ANNOUNCED_TEXT 500
 #define LATE_CLAIM_MS 900000 /* longer than TCP resends the data of a closed connection */
-
-enum fetch_result { FETCH_DONE, FETCH_GONE, FETCH_DAMAGED, FETCH_FAILED };
 
 struct takeover {
 	struct copy_service *service;
@@ -39,9 +36,7 @@ struct takeover {
 
 static struct takeover begin_takeover(struct copy_service *s, const char *of)
 {
-	return (struct takeover){ .service = s,
-		                  .of = of,
-		                  .frontend = bytes_sub(bytes_of(of), 0, bytes_rfind(bytes_of(of), '.')) };
+	return (struct takeover){ .service = s, .of = of, .frontend = copy_frontend_of(of) };
 }
 
 static void end_takeover(struct takeover *t)
@@ -62,47 +57,6 @@ static void log_takeover(const struct takeover *t, size_t count)
 static const char *name_of_damaged(struct arena *a, const char *of, const char *id)
 {
 	return arena_printf(a, "%s/%s", of, id);
-}
-
-/* Each answer has the head, so a copy that another host claims meanwhile is not mistaken for a damaged one. */
-static enum fetch_result fetch_copy_piece(struct takeover *t, const char *id, uint32_t piece, struct buffer *file,
-                                          struct buffer *progress, struct copy_mark *mark_r, struct fault *why)
-{
-	struct copy_service *s = t->service;
-	struct bytes head, sealed;
-	struct cursor reply;
-
-	if (!copy_call(s, &s->call, COPIES_GET_CALL,
-	               json_pack("{s:s s:s s:I}", "of", t->of, "id", id, "piece", (json_int_t)piece), BYTES_NONE, NULL,
-	               why))
-		return FETCH_FAILED;
-	reply = cursor_of(buffer_bytes(&s->call.reply));
-	if (!cursor_bytes32(&reply, SIZE_MAX, &head) || !cursor_bytes32(&reply, SIZE_MAX, &sealed))
-		return FETCH_DAMAGED;
-	if (head.n == 0)
-		return FETCH_GONE;
-	*mark_r = copy_mark_read(head);
-	buffer_clear(progress);
-	return copy_open_head(s, id, head, progress) && copy_open_piece(s, id, mark_r->size, piece, sealed, file)
-	               ? FETCH_DONE
-	               : FETCH_DAMAGED;
-}
-
-static enum fetch_result fetch_copy(struct takeover *t, const char *id, struct buffer *file, struct copy_mark *mark_r,
-                                    struct fault *why)
-{
-	struct buffer progress = { 0 };
-	enum fetch_result result;
-	uint32_t piece = 0;
-
-	do
-		result = fetch_copy_piece(t, id, piece++, file, &progress, mark_r, why);
-	while (result == FETCH_DONE && file->n < mark_r->size);
-	if (result == FETCH_DONE &&
-	    (file->n != mark_r->size || !postfix_file_apply_progress(file, buffer_bytes(&progress))))
-		result = FETCH_DAMAGED;
-	buffer_fini(&progress);
-	return result;
 }
 
 static const char *announced_text(struct arena *a, struct bytes value)
@@ -135,7 +89,7 @@ static bool receive_copy(struct takeover *t, const char *id, struct fault *why)
 {
 	struct buffer file = { 0 };
 	struct copy_mark mark;
-	const enum fetch_result result = fetch_copy(t, id, &file, &mark, why);
+	const enum fetch_result result = copy_fetch(t->service, &t->service->call, t->of, id, &file, &mark, why);
 	const bool ok = result == FETCH_DONE ? has_room_for(&t->service->queue, file.n, why) &&
 	                                               copy_spool_write_arriving(id, mark.is_held || t->is_restored,
 	                                                                         buffer_bytes(&file), why)
@@ -183,6 +137,7 @@ static bool claim_received_copies(struct takeover *t, struct fault *why)
 		(void)pthread_mutex_unlock(&s->lock);
 	}
 	log_takeover(t, own.n);
+	copy_history_count(s, t->frontend, own.n);
 	ok = copy_spool_settle_arrivals(&own, why);
 	map_fini(&own);
 	map_fini(&t->announcements);

@@ -6,6 +6,7 @@
 #include "clock.h"
 #include "config_lines.h"
 #include "plan_steps.h"
+#include "restored_secrets.h"
 #include "rotation_private.h"
 #include "setup_apply.h"
 #include "site_roles.h"
@@ -218,6 +219,8 @@ static bool is_rotation_due(struct setup *s, const struct rotation_run *run)
 		return true;
 	if (run->has_begun)
 		return false;
+	if (setup_exists(INSTALLED_DIR "/" RESTORED_SECRETS_FILE))
+		return true;
 	return run->begins_again || clock_wall_s() > (int64_t)json_get_number(state, "began") + REPETITION_S;
 }
 

@@ -46,6 +46,8 @@ const char *plan_key_path(struct setup *s, uint64_t id);
 uint64_t plan_key_of_revision(struct setup *s, const json_t *revision);
 /* If this host's revision uses the next key, let that replace the old one. */
 bool plan_key_advance(struct setup *s, struct fault *why);
+/* A MAC of TEXT for PURPOSE, in hexadecimal, which only the site's hosts can compute. NULL with WHY. */
+const char *plan_key_prove(struct setup *s, const char *purpose, const char *text, struct fault *why);
 /* The answer of this host to ROTATION_REQUEST_FILE, for its record; "" if there is no request. */
 const char *plan_key_answer(struct setup *s);
 

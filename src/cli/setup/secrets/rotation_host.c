@@ -4,6 +4,7 @@
 
 #include "config_lines.h"
 #include "file.h"
+#include "restored_secrets.h"
 #include "rotation_private.h"
 #include "setup_backends.h"
 #include "site_programs.h"
@@ -173,6 +174,8 @@ bool rotation_finish_on_host(struct setup *s, const struct setup_folder *planned
 	if (stage == ROTATION_SWITCHED && !take_authority_key(s, rotation_read(s), why))
 		return false;
 	if (stage == ROTATION_OFFERED && !plan_key_accept(s, rotation_read(s), why))
+		return false;
+	if (stage == ROTATION_DROPPED && !file_remove_in(INSTALLED_DIR, RESTORED_SECRETS_FILE, why))
 		return false;
 	return file_replace(STAGE_IN_FORCE_PATH, bytes_of(stage_name(s)), 0600, why);
 }

@@ -93,6 +93,11 @@ const char *plan_key_derive_recovery_key(struct setup *s, const char *plan_key, 
 	return derive_from_key_file(s, plan_key, "recovery key", "", why);
 }
 
+const char *plan_key_prove(struct setup *s, const char *purpose, const char *text, struct fault *why)
+{
+	return derive_from_key_file(s, rotation_path(s, PLAN_KEY_FILE), purpose, text, why);
+}
+
 static const char *public_half(struct setup *s, const char *path, struct fault *why)
 {
 	struct buffer text = { 0 };
@@ -122,7 +127,7 @@ static const char *write_answer(struct setup *s, const json_t *host, const char 
 {
 	const char *signed_text = arena_printf(&s->arena, "%s %s %s", current_request(s), json_get_text(host, "key"),
 	                                       public_key);
-	const char *mac = derive_from_key_file(s, rotation_path(s, PLAN_KEY_FILE), "exchange key", signed_text, why);
+	const char *mac = plan_key_prove(s, "exchange key", signed_text, why);
 
 	return mac != NULL ? arena_printf(&s->arena, "%s %s", public_key, mac) : NULL;
 }

@@ -82,12 +82,21 @@ static void send_overview(struct page_request *p, enum overview_form form, const
 	send_page(p, type);
 }
 
+static void begin_requested_trial(const struct page_request *p)
+{
+	const bool is_thorough = has_parameter(p, ADMIN_THOROUGH_TRIAL);
+
+	if (p->source->begin_trial != NULL && (is_thorough || has_parameter(p, ADMIN_TRIAL)))
+		p->source->begin_trial(p->source->arg, is_thorough);
+}
+
 static void route_page(struct page_request *p)
 {
 	const struct admin_source *s = p->source;
 	const char *role;
 
 	if (is_page(p, "/healthz")) {
+		begin_requested_trial(p);
 		http_respond_line(p->exchange, 200, "ok");
 	} else if (is_page(p, "/readyz")) {
 		send_readiness(p);

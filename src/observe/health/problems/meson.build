@@ -1,0 +1,1 @@
+layer_sources += files('problem_kind.c')

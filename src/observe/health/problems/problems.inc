@@ -1,0 +1,11 @@
+/* problems.inc - all rows of the table of problems. Each file is a section of docs/reference/problems.md. */
+#include "problems_service.inc"
+#include "problems_hosts.inc"
+#include "problems_servers.inc"
+#include "problems_storage.inc"
+#include "problems_directory.inc"
+#include "problems_frontends.inc"
+#include "problems_mail.inc"
+#include "problems_backups.inc"
+#include "problems_daemons.inc"
+#include "problems_unchecked.inc"

@@ -190,6 +190,20 @@ class Host:
         self.container = self.init = None
         self.mounts.close()
 
+    def begin_shutdown(self):
+        self.sh("systemd-run --quiet --on-active=0.1 --timer-property=AccuracySec=0.1 systemctl poweroff")
+
+    def await_shutdown(self):
+        """Afterwards it answers no packet, and its disk is complete."""
+        self.container.wait(180)
+        self.init = None
+        run("sync", "-f", self.disk)
+        self.cut_power()
+
+    def shut_down(self):
+        self.begin_shutdown()
+        self.await_shutdown()
+
     def erase(self):
         """It stops, and will boot as a new host."""
         self.cut_power()

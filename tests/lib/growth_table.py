@@ -36,7 +36,7 @@ LISTS = """
     GET /<aliases|groups>?q=nobody
     GET /quotas?limit=$page&all=true
     GET /mailboxes?limit=$page<|&server=backendb|&after=one>
-    GET /<status|servers|servers/backenda|frontends|certificates|graphs|events|backups|admins|partitions|moves|archive|queue|settings|openapi.json>
+    GET /<status|servers|servers/backenda|frontends|certificates|graphs|events|backups|admins|partitions|moves|archive|queue|settings|problems/host_down|openapi.json>
     GET /<missing-users|quarantine|standby|script-failures|mailboxes/one.example!user.ann>
     roost <status|graphs|history|audit|top|queue|archive status|sieve failing>
     roost <admin|domain|token|session|partition|quarantine|standby|queue> list

@@ -23,6 +23,7 @@ exec "$@"
 # Every unit is enabled, and none is running.
 SYSTEMCTL = """#!/bin/sh
 echo "$@" >> "$MACHINE/systemctl.log"
+[ "$2" != --property=SystemState ] || cat "$MACHINE/state"
 [ "$1" != is-active ]
 """
 
@@ -37,10 +38,18 @@ class Machine:
         for file in "passwd", "group":
             shutil.copy(f"/etc/{file}", self.root / "etc")
         (self.root / "etc/nsswitch.conf").write_text("hosts: files\n")
-        (self.root / "bin/systemctl").write_text(SYSTEMCTL)
-        (self.root / "bin/systemctl").chmod(0o755)
+        self.add_program("systemctl", SYSTEMCTL)
+        self.set_state("running")
         self.program = "unshare", "--mount", "--uts", "sh", "-c", ENTER, "sh", ROOST
         self.environment = {"PATH": f"{self.root}/bin:{os.environ['PATH']}", "MACHINE": str(self.root), "MACHINE_NAME": name, "ROOST_CONFIG_DIR": "/etc/roost"}
+
+    def add_program(self, name, text):
+        (self.root / "bin" / name).write_text(text)
+        (self.root / "bin" / name).chmod(0o755)
+
+    def set_state(self, state):
+        """That of systemd."""
+        (self.root / "state").write_text(state)
 
     def roost(self, *words, **more):
         return roost(*words, program=self.program, env=self.environment, cwd=self.root, **more)
@@ -73,12 +82,14 @@ class StatusPage(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
     def do_GET(self):
+        body = self.server.body() if callable(self.server.body) else self.server.body
+        self.server.paths.append(self.path)
         self.send_response(self.server.code)
-        self.send_header("Content-Length", str(len(self.server.body)))
+        self.send_header("Content-Length", str(len(body)))
         self.send_header("Connection", "close")
         self.end_headers()
         with contextlib.suppress(ConnectionError):  # a probe reads only the first line
-            self.wfile.write(self.server.body.encode())
+            self.wfile.write(body.encode())
 
     def log_message(self, *_):
         pass
@@ -86,9 +97,9 @@ class StatusPage(http.server.BaseHTTPRequestHandler):
 
 @contextlib.contextmanager
 def answering(address, code=200, body="", port=STATUS_PORT):
-    """Plays a daemon's status port. The test may change the result's .code and .body."""
+    """Plays a daemon's status port. The test may change the result's .code and .body, which may be a function. Its .paths are those of the requests."""
     with http.server.HTTPServer((address, port), StatusPage) as server:
-        server.code, server.body = code, body
+        server.code, server.body, server.paths = code, body, []
         thread = threading.Thread(target=server.serve_forever)
         thread.start()
         try:

@@ -24,6 +24,9 @@ class RelayingSession(mta.SmtpSession):
     def answer(self, line):
         if line.startswith("EHLO"):
             return f"250-mock\r\n250-SIZE {self.server.size_limit}\r\n250 DSN"
+        if line.startswith("MAIL") and self.server.is_full:
+            self.server.refusals += 1
+            return "452 4.3.1 Insufficient system storage"
         if line.startswith("RCPT") and not look_up(self.server.socketmap, "recipients", line[9:-1]).startswith("OK"):
             return "550 5.1.1 user unknown"
         return super().answer(line)
@@ -36,6 +39,7 @@ class Relay(mta.Smtp):
         super().__init__(session=RelayingSession)
         self.socketmap, self.filter, self.lmtp = socketmap, filter, None
         self.size_limit = 1000000
+        self.is_full, self.refusals = False, 0
         self.is_stuck, self.queue, self.replies = False, [], []
 
     def accept(self, mail):

@@ -126,6 +126,8 @@ def site_parts():
         new_secrets=site_files("new_secrets"),
         drill=site_files("drill"),
         service_address=site_files("service_address"),
+        refusing_host=site_files("refusing_host"),
+        reboots=site_files("reboots"),
         webmail=site_files("webmail_*"),
         debian_13=site_files("debian13"),
         backups=site_files("backup_* bucket_policy disaster"))

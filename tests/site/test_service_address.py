@@ -8,7 +8,7 @@ import pytest
 
 import internet
 from certificates import presented
-from front_door import ADDRESS, ADDRESS6, CA, CERTBOT, await_sound_hosts, holders, last_state, own_certificate, start_ca, the_holder
+from front_door import ADDRESS, ADDRESS6, CA, CERTBOT, await_sound_hosts, cut_off, holders, last_state, own_certificate, start_ca, the_holder
 from internet import CLIENT, PUBLIC_NAME, run
 from roost import wait_for
 
@@ -96,22 +96,6 @@ def test_a_shared_fault_leaves_a_holder(site):
         host.sh("systemctl start --no-block roost-mupdate roost-frontend")
     await_sound_hosts(site)
     assert all("FAULT" not in host.sh("journalctl -u keepalived") for host in site.hosts)
-
-
-@contextlib.contextmanager
-def cut_off(site, host):
-    """It still reaches the clients."""
-    others = [other.address for other in site.hosts if other is not host]
-    for address in others:
-        host.sh(f"ip neighbour replace {address} lladdr 02:00:00:00:00:01 dev eth0")
-    for other in site.hosts:
-        if other is not host:
-            other.sh(f"ip neighbour replace {host.address} lladdr 02:00:00:00:00:01 dev eth0")
-    try:
-        yield
-    finally:
-        for other in site.hosts:
-            other.sh("ip neighbour flush dev eth0 nud permanent")
 
 
 def test_a_host_that_is_cut_off_gives_the_address_up(site):

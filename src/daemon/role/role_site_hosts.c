@@ -3,7 +3,9 @@
 #include "role_site_hosts.h"
 
 #include <inttypes.h>
+#include <libgen.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -12,6 +14,7 @@
 #include "health_hosts.h"
 #include "json.h"
 #include "registry.h"
+#include "restored_secrets.h"
 #include "user_name.h"
 
 #define MAX_HOST_TEXT 300 /* bytes of a name or an error */
@@ -59,6 +62,18 @@ static void planned_roles_json(const json_t *host, struct buffer *to)
 	buffer_add_u8(to, ']');
 }
 
+/* A notice from a clock that is ahead must not count as recent for longer than any other. */
+static void reboot_notice_json(const json_t *report, struct buffer *to)
+{
+	const uint64_t since = json_get_number(report, "reboot"), now = (uint64_t)clock_wall_s();
+
+	if (since == 0)
+		return;
+	json_key_u64(to, "reboot", since);
+	json_key_u64(to, "reboot_age_s", MAX(now, since) - MIN(now, since));
+	copy_host_text(report, "reboot_proof", to);
+}
+
 static void host_report_json(const json_t *report, struct buffer *to)
 {
 	const json_t *addresses = json_object_get(report, "addresses");
@@ -66,6 +81,7 @@ static void host_report_json(const json_t *report, struct buffer *to)
 	json_key_bool(to, "joined", true);
 	json_key_u64(to, "serial", json_get_number(report, "serial"));
 	copy_host_text(report, "error", to);
+	reboot_notice_json(report, to);
 	json_key(to, "addresses");
 	buffer_add_u8(to, '[');
 	for (size_t i = 0; i < MIN(json_array_size(addresses), HEALTH_MAX_HOST_ITEMS); i++) {
@@ -162,6 +178,15 @@ static void backup_place_json(const struct config *c, const json_t *plan, struct
 	buffer_fini(&points);
 }
 
+static void restored_secrets_json(const struct config *c, struct buffer *to)
+{
+	char *path = bytes_to_str(bytes_of(config_path(c)));
+
+	if (file_exists_in(dirname(path), RESTORED_SECRETS_FILE))
+		json_key_bool(to, "old_secrets_restored", true);
+	free(path);
+}
+
 void role_site_hosts_json(const struct role *r, struct buffer *to)
 {
 	struct registry_txn *t = registry_read();
@@ -177,6 +202,7 @@ void role_site_hosts_json(const struct role *r, struct buffer *to)
 	}
 	if (r->class->kind == ROSTER_MEMBER)
 		backup_place_json(r->config, plan, to);
+	restored_secrets_json(r->config, to);
 	buffer_fini(&text);
 	registry_end(&t);
 }

@@ -4,8 +4,8 @@
 
 #include "role.h"
 
-/* Append "site_hosts" to a JSON object if the registry has the hosts, and on a member where its backups are. Any
- * thread. */
+/* Append "site_hosts" to a JSON object if the registry has the hosts, and the facts about this daemon's own host:
+ * where its backups are, and whether it has restored old secrets. Any thread. */
 void role_site_hosts_json(const struct role *r, struct buffer *to);
 
 #endif

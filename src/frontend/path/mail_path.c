@@ -238,6 +238,7 @@ static void mail_path_close(struct frontend *fe)
 
 	if (p->has_thread)
 		(void)pthread_join(p->thread, NULL);
+	path_trial_join(p);
 	path_round_free(&p->round);
 	(void)pthread_cond_destroy(&p->changed);
 	(void)pthread_mutex_destroy(&p->lock);
@@ -254,6 +255,7 @@ const struct fe_part mail_path_part = {
 	.close = mail_path_close,
 	.status_json = mail_path_json,
 	.metrics = mail_path_metrics,
+	.begin_trial = mail_path_begin_trial,
 	.certificates_reloaded = look_for_new_certificate,
 	.receive_probe = mail_path_receive,
 };

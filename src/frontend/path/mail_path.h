@@ -14,6 +14,12 @@ bool mail_path_awaits(struct mail_path *p, struct bytes id);
 /* The probe ID has come back as MESSAGE, which is borrowed. One that is not awaited is ignored. On SH's loop. */
 void mail_path_receive(struct fe_shard *sh, struct bytes id, struct bytes message);
 
+/* Check within seconds whether users can send mail, unless that has just been done (path_trial.c). A trial that
+ * IS_THOROUGH also greets the ports for users, and starts a round. */
+void mail_path_begin_trial(struct frontend *fe, bool is_thorough);
+/* A client has connected to one of those ports. Any thread. */
+void mail_path_count_client(struct mail_path *p);
+
 /* Append "mail_path" to a JSON object, or the metrics; nothing unless mail_programs_file exists. Any thread. */
 void mail_path_json(struct frontend *fe, struct buffer *to);
 void mail_path_metrics(struct frontend *fe, struct buffer *to);

@@ -11,4 +11,5 @@ layer_sources += files(
   'path_round.c',
   'path_signature.c',
   'path_size.c',
+  'path_trial.c',
 )

@@ -66,11 +66,23 @@ struct path_probe {
 	struct list in_path;
 	char id[FRONTEND_ID_SIZE];
 	atomic_bool has_envelope; /* Postfix has accepted its recipient */
+	bool is_trial;            /* only its acceptance is awaited */
+	bool is_submitted;        /* Postfix has accepted or refused it */
+	bool has_system_fault;    /* with a status 4.3.x, which WHY then has */
 	bool is_accepted, has_returned;
 	char why[PATH_WHY_SIZE];          /* unless it has returned */
 	struct buffer message;            /* as it has returned */
 	struct path_delivery *deliveries; /* owned */
 	size_t delivery_count, unanswered;
+};
+
+struct path_trial {
+	pthread_t thread;
+	bool has_thread, is_running, greets_ports;
+	uint64_t next_ms;
+	uint64_t failures; /* since the last success */
+	char why[PATH_WHY_SIZE];
+	_Atomic uint64_t clients;
 };
 
 struct mail_path {
@@ -87,6 +99,7 @@ struct mail_path {
 	uint64_t wanted_ms;       /* since when rounds could have run */
 	struct list probes;       /* struct path_probe, under way */
 	struct path_round *round; /* the last one; NULL: none has ended */
+	struct path_trial trial;
 };
 
 /* How long a round waits for a program, for a probe to return, and then for the masters. */
@@ -96,8 +109,14 @@ bool path_is_stopping(void *arg);
 
 /* path_round.c: check everything once. Each part is passed or failed, or unknown if another part is the cause. */
 struct path_round *path_round_run(struct mail_path *p, const char *list);
+/* Check only whether Postfix accepts a message from this site, and with GREETS_PORTS, a user's connection. */
+bool path_round_try(struct mail_path *p, const char *list, bool greets_ports, struct fault *why);
 /* Sets *R to NULL; NULL is allowed. */
 void path_round_free(struct path_round **r);
+
+/* path_trial.c: append "trial" to a JSON object, with the lock held; wait for the last trial's thread. */
+void path_trial_json(const struct mail_path *p, struct buffer *to);
+void path_trial_join(struct mail_path *p);
 
 /* path_comparison.c: fill the mismatches of R, before it replaces the last round. This blocks for up to one timeout. */
 void path_compare_certificates(struct mail_path *p, struct path_round *r);
@@ -116,10 +135,13 @@ struct path_check {
 	struct mail_path *path;
 	const struct path_program *program;
 	const char *address, *unit;
-	char why[PATH_WHY_SIZE]; /* empty: the program has answered */
-	bool is_listening;       /* although it has failed: it accepts connections */
-	uint64_t size_limit;     /* as `mta_size_limit` of a round */
-	struct path_probe probe; /* if the program has a way */
+	uint64_t timeout_ms;
+	const struct path_check *leader; /* the check of the program that it `follows`, or NULL */
+	bool has_ended;                  /* guarded by the lock of PATH */
+	char why[PATH_WHY_SIZE];         /* empty: the program has answered */
+	bool is_listening;               /* although it has failed: it accepts connections */
+	uint64_t size_limit;             /* as `mta_size_limit` of a round */
+	struct path_probe probe;         /* if the program has a way */
 };
 
 struct path_program {
@@ -129,6 +151,9 @@ struct path_program {
 		*field; /* instead of CHECK: only the filter can reach it, and writes "ok" into this field of a probe */
 	enum path_way way;       /* of the probe that is sent to this port */
 	const char *waits_on[2]; /* the names of programs without which this one cannot answer; may be NULL */
+	/* Postfix mails the postmaster about each session that meets a fault of the system. A program is therefore not
+	 * asked further while this other one, whose check causes no mail, shows such a fault. May be NULL. */
+	const char *follows;
 	bool carries_probes;
 };
 /* Whether UNIT is that of a version of PHP that is no longer installed. */

@@ -32,7 +32,8 @@ static struct path_probe *awaited_probe(struct mail_path *p, struct bytes id)
 }
 
 /* Whether the reply to COMMAND has the first digit WANTED. */
-static bool run_probe_command(struct client_stream *smtp, const char *command, unsigned wanted, struct fault *why)
+static bool run_probe_command(struct client_stream *smtp, struct path_probe *probe, const char *command,
+                              unsigned wanted, struct fault *why)
 {
 	struct lmtp_reply reply = { 0 };
 	struct buffer line = { 0 };
@@ -44,6 +45,7 @@ static bool run_probe_command(struct client_stream *smtp, const char *command, u
 		     (lmtp_reply_parse(bytes_trim(buffer_bytes(&line)), &reply) ||
 		      fault_set(why, FAULT_TRANSIENT, "the reply of Postfix is not SMTP"));
 	}
+	probe->has_system_fault = ok && bytes_starts(reply.text, BYTES_LIT("4.3."));
 	ok = ok && (reply.code / 100 == wanted ||
 	            fault_set(why, FAULT_TRANSIENT, "Postfix replies %u %.*s", reply.code, BYTES_FMT(reply.text)));
 	buffer_fini(&line);
@@ -67,10 +69,10 @@ static bool submit_probe(const struct frontend *fe, struct client_stream *smtp, 
 	                    "Message-ID: <%s>\r\nAuto-Submitted: auto-generated\r\nX-Roost-Probe: %s\r\n\r\n"
 	                    "Roost sends this message to check that mail can pass, and then discards it.\r\n.\r\n",
 	                    domain, to, BYTES_FMT(buffer_bytes(&date)), to, fe->name);
-	ok = run_probe_command(smtp, "MAIL FROM:<>\r\n", 2, why) &&
-	     run_probe_command(smtp, arena_printf(&a, "RCPT TO:<%s>\r\n", to), 2, why);
+	ok = run_probe_command(smtp, probe, "MAIL FROM:<>\r\n", 2, why) &&
+	     run_probe_command(smtp, probe, arena_printf(&a, "RCPT TO:<%s>\r\n", to), 2, why);
 	probe->has_envelope = true;
-	ok = ok && run_probe_command(smtp, "DATA\r\n", 3, why) && run_probe_command(smtp, text, 2, why);
+	ok = ok && run_probe_command(smtp, probe, "DATA\r\n", 3, why) && run_probe_command(smtp, probe, text, 2, why);
 	buffer_fini(&date);
 	arena_fini(&a);
 	return ok;
@@ -102,13 +104,18 @@ void path_probe_send(struct mail_path *p, struct client_stream *smtp, struct pat
 	probe->is_accepted = submit_probe(p->fe, smtp, probe, &why);
 
 	(void)pthread_mutex_lock(&p->lock);
-	await_probe(p, probe, probe->is_accepted ? deadline_ms : 0);
+	if (!probe->is_accepted)
+		(void)snprintf(probe->why, sizeof(probe->why), "%.*s", PATH_WHY_SIZE - 1, why.what);
+	probe->is_submitted = true;
+	(void)pthread_cond_broadcast(&p->changed);
+	await_probe(p, probe, probe->is_accepted && !probe->is_trial ? deadline_ms : 0);
 	list_remove(&probe->in_path);
 	(void)pthread_mutex_unlock(&p->lock);
-	if (!probe->has_returned)
-		(void)snprintf(probe->why, sizeof(probe->why), "%.*s", PATH_WHY_SIZE - 1,
-		               probe->is_accepted ? "Postfix has accepted the probe, but has not delivered it"
-		                                  : why.what);
+	if (probe->is_accepted && !probe->has_returned)
+		(void)snprintf(probe->why, sizeof(probe->why),
+		               "Postfix has accepted the probe, but has not delivered it");
+	else if (probe->has_returned)
+		probe->why[0] = '\0';
 }
 
 void path_probe_fini(struct path_probe *probe)
@@ -168,7 +175,8 @@ void mail_path_receive(struct fe_shard *sh, struct bytes id, struct bytes messag
 
 	(void)pthread_mutex_lock(&p->lock);
 	probe = awaited_probe(p, id);
-	if (probe != NULL && !probe->has_returned && message.n <= PROBE_MAX_SIZE && !sh->is_ending) {
+	if (probe != NULL && !probe->is_trial && !probe->has_returned && message.n <= PROBE_MAX_SIZE &&
+	    !sh->is_ending) {
 		probe->has_returned = true;
 		buffer_add(&probe->message, message);
 		relay_to_all_servers(sh, probe);

@@ -38,7 +38,7 @@ static bool is_check_cancelled(void *arg)
 /* NULL: the check has failed. Postfix has whichever certificate the operator has given it, so that is not verified. */
 static struct client_stream *open_program(struct path_check *c, const char *scheme)
 {
-	const uint64_t timeout_ms = path_timeout_ms(c->path), began_ms = clock_mono_ms();
+	const uint64_t timeout_ms = c->timeout_ms, began_ms = clock_mono_ms();
 	const char *name = config_string(c->path->fe->config, "public_name");
 	char *address = must_printf("%.*s", (int)strcspn(c->address, "/"), c->address);
 	const struct client_stream_options options = { .scheme = scheme,
@@ -63,15 +63,53 @@ static struct client_stream *open_program(struct path_check *c, const char *sche
 	return NULL;
 }
 
+/* The leader has the same timeout, and follows no other check. */
+static void await_leader(const struct path_check *c)
+{
+	struct mail_path *p = c->path;
+
+	(void)pthread_mutex_lock(&p->lock);
+	while (!c->leader->has_ended && !c->leader->probe.is_submitted)
+		(void)pthread_cond_wait(&p->changed, &p->lock);
+	(void)pthread_mutex_unlock(&p->lock);
+}
+
+/* Both ways use the same queue, maps and milters, so this one would get the same reply. */
+static void send_probe_after_leader(struct path_check *c, struct client_stream *s)
+{
+	if (c->leader != NULL) {
+		await_leader(c);
+		if (c->leader->probe.has_system_fault) {
+			(void)snprintf(c->probe.why, sizeof(c->probe.why), "%s", c->leader->probe.why);
+			return;
+		}
+		client_stream_set_deadline(s, clock_mono_ms() + c->timeout_ms);
+	}
+	path_probe_send(c->path, s, &c->probe);
+}
+
+/* A port for users asks the policy service before it greets. */
+static bool has_failed_leader(struct path_check *c)
+{
+	if (c->leader == NULL || c->program->way != PATH_NO_PROBE)
+		return false;
+	await_leader(c);
+	if (c->leader->why[0] == '\0')
+		return false;
+	c->is_listening = true;
+	fail_check(c, c->leader->why);
+	return true;
+}
+
 static void check_postfix_port(struct path_check *c, const char *scheme)
 {
-	struct client_stream *s = open_program(c, scheme);
+	struct client_stream *s = has_failed_leader(c) ? NULL : open_program(c, scheme);
 	struct bytes reply;
 
 	if (s == NULL)
 		return;
 	if (c->program->way != PATH_NO_PROBE)
-		path_probe_send(c->path, s, &c->probe);
+		send_probe_after_leader(c, s);
 	client_stream_set_deadline(s, clock_mono_ms() + 1000);
 	if (client_stream_write(s, BYTES_LIT("QUIT\r\n"), NULL))
 		(void)client_stream_peek(s, &reply, NULL);
@@ -180,10 +218,10 @@ static void check_service_address(struct path_check *c)
 }
 
 static const struct path_program path_programs[] = {
-	{ "smtp", "Postfix", check_smtp, .way = PATH_INCOMING, .waits_on = { "rspamd" } },
+	{ "smtp", "Postfix", check_smtp, .way = PATH_INCOMING, .waits_on = { "rspamd" }, .follows = "site-smtp" },
 	{ "site-smtp", "Postfix", check_smtp, .way = PATH_OUTGOING, .waits_on = { "rspamd" } },
-	{ "submission", "Postfix", check_smtp, .waits_on = { "rspamd", "policy" } },
-	{ "submissions", "Postfix", check_smtps, .waits_on = { "rspamd", "policy" } },
+	{ "submission", "Postfix", check_smtp, .waits_on = { "rspamd", "policy" }, .follows = "policy" },
+	{ "submissions", "Postfix", check_smtps, .waits_on = { "rspamd", "policy" }, .follows = "policy" },
 	{ "policy", "The policy service", check_policy_service, .carries_probes = false },
 	{ "rspamd", "Rspamd", check_milter, .carries_probes = true },
 	{ "redis", "Redis", .field = "X-Roost-Probe-Redis" },

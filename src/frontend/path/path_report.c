@@ -68,6 +68,7 @@ void mail_path_json(struct frontend *fe, struct buffer *to)
 	json_key_bool(to, "overdue", are_rounds_overdue(p));
 	json_key_u64(to, "list_changed_us", p->round != NULL ? (uint64_t)p->round->list_changed_us : 0);
 	path_size_json(p, to);
+	path_trial_json(p, to);
 	if (p->round != NULL && p->round->lost_domain != NULL)
 		json_key_string(to, "lost_domain", bytes_of(p->round->lost_domain));
 	json_key(to, "parts");

@@ -22,6 +22,7 @@
 
 #define PATH_MAX_PROGRAMS 32
 #define PATH_MAX_LIST_SIZE 16384
+#define TRIAL_TIMEOUT_MS 4000
 #define PATH_MAX_STAGES 5 /* the parts other than programs and deliveries to known servers */
 
 struct round_work {
@@ -35,7 +36,7 @@ struct round_work {
 
 static bool read_program_line(struct round_work *w, struct bytes line, struct fault *why)
 {
-	struct path_check c = { .path = w->path };
+	struct path_check c = { .path = w->path, .timeout_ms = path_timeout_ms(w->path) };
 	struct bytes name, address, unit, extra;
 
 	if (!words_next(&line, &name) || name.p[0] == '#')
@@ -89,6 +90,10 @@ static void *run_path_check(void *arg)
 	struct path_check *c = arg;
 
 	c->program->check(c);
+	(void)pthread_mutex_lock(&c->path->lock);
+	c->has_ended = true;
+	(void)pthread_cond_broadcast(&c->path->changed);
+	(void)pthread_mutex_unlock(&c->path->lock);
 	return NULL;
 }
 
@@ -100,10 +105,14 @@ static void run_path_checks(struct round_work *w)
 	for (struct path_check *c = w->checks; c < w->checks + w->count; c++) {
 		if (c->program->check == NULL)
 			continue;
-		if (thread_start(&threads[started], "mail-check", run_path_check, c, NULL))
+		if (c->program->follows != NULL)
+			c->leader = check_named(w, c->program->follows);
+		if (thread_start(&threads[started], "mail-check", run_path_check, c, NULL)) {
 			started++;
-		else
+		} else {
+			c->leader = NULL; /* that may not have begun */
 			(void)run_path_check(c);
+		}
 	}
 	while (started > 0)
 		(void)pthread_join(threads[--started], NULL);
@@ -323,6 +332,62 @@ struct path_round *path_round_run(struct mail_path *p, const char *list)
 	}
 	free(w);
 	return r;
+}
+
+/* A program that is not listed passes. */
+static bool try_program(struct round_work *w, const char *name, struct fault *why)
+{
+	struct path_check *c = check_named(w, name);
+
+	if (c == NULL)
+		return true;
+	c->timeout_ms = TRIAL_TIMEOUT_MS;
+	c->probe.is_trial = true;
+	c->program->check(c);
+	path_probe_fini(&c->probe);
+	if (c->why[0] != '\0')
+		return fault_set(why, FAULT_TRANSIENT, "%s: %s", c->address, c->why);
+	if (c->program->way != PATH_NO_PROBE && !c->probe.is_accepted)
+		return fault_set(why, FAULT_TRANSIENT, "%s", c->probe.why);
+	return true;
+}
+
+static bool are_probes_stuck(struct mail_path *p)
+{
+	bool are_stuck;
+
+	(void)pthread_mutex_lock(&p->lock);
+	are_stuck = p->round != NULL && p->round->has_lost_probe;
+	(void)pthread_mutex_unlock(&p->lock);
+	return are_stuck;
+}
+
+/* The order ensures that Postfix sends no mail about these sessions (`follows`). */
+static bool try_programs(struct round_work *w, bool greets_ports, struct fault *why)
+{
+	static const char *const ports[] = { "policy", "submission", "submissions" };
+
+	if (!are_probes_stuck(w->path) && !try_program(w, "site-smtp", why))
+		return false;
+	for (size_t i = 0; greets_ports && i < sizeof(ports) / sizeof(ports[0]); i++) {
+		if (!try_program(w, ports[i], why))
+			return false;
+	}
+	return true;
+}
+
+/* The rounds report a list that cannot be read. */
+bool path_round_try(struct mail_path *p, const char *list, bool greets_ports, struct fault *why)
+{
+	struct round_work *w = must_calloc(1, sizeof(*w));
+	bool ok;
+
+	w->path = p;
+	w->round = must_calloc(1, sizeof(*w->round));
+	ok = !read_program_list(w, list, why) || try_programs(w, greets_ports, why);
+	path_round_free(&w->round);
+	free(w);
+	return ok;
 }
 
 void path_round_free(struct path_round **r)

@@ -8,8 +8,10 @@
 #include "fe_mta.h"
 #include "fe_part.h"
 #include "fe_policy.h"
+#include "ip_address.h"
 #include "line_session.h"
 #include "log.h"
+#include "mail_path.h"
 #include "naming.h"
 #include "policy_request.h"
 #include "sending.h"
@@ -95,6 +97,17 @@ static bool judge_submission(struct fe_policy *s, const struct policy_request *r
 	return is_allowed ? answer_policy(s, NO_OBJECTION) : refuse_by_limit(s, &why);
 }
 
+/* The probes themselves come from the loopback address. */
+static void count_remote_client(struct frontend *fe, const struct policy_request *r)
+{
+	struct ip_address client;
+
+	if (!bytes_equal_str(r->state, "CONNECT") || !ip_address_parse(r->client_address, &client))
+		return;
+	if (fe->mail_path != NULL && !ip_address_is_loopback(&client))
+		mail_path_count_client(fe->mail_path);
+}
+
 static bool answer_submission(struct fe_policy *s, const struct policy_request *r)
 {
 	const enum source_standing standing = r->user.n > 0 ? sources_recheck(&s->mta.lookup.asker, r->user, false)
@@ -109,6 +122,7 @@ static bool answer_submission(struct fe_policy *s, const struct policy_request *
 	               BYTES_FMT(r->client_port), BYTES_FMT(r->server_address), BYTES_FMT(r->server_port));
 	if (bytes_equal_str(r->state, "CONNECT") || bytes_equal_str(r->state, "XCLIENT"))
 		smtp_sessions_connect(s->mta.lookup.fe->smtp_sessions, bytes_of(connection));
+	count_remote_client(s->mta.lookup.fe, r);
 	return r->user.n > 0 ? judge_submission(s, r, bytes_of(connection)) : answer_policy(s, NO_OBJECTION);
 }
 

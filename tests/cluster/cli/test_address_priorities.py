@@ -1,5 +1,7 @@
 """The priorities that `roost setup watch-address` gives to keepalived. tests/site/test_service_address.py has the real keepalived."""
 import json
+import shutil
+import socket
 import time
 
 import pytest
@@ -37,11 +39,32 @@ def run_round(machine):
     return priority(machine)
 
 
-def frontend(address=A, is_ready=True, failed=(), certificate_s=3600):
+def page(is_ready=True, failed=(), failing=(), certificate_s=3600, **trial):
     now = int(time.time())
-    return answering(address, body=json.dumps({
-        "ready": is_ready, "mail_path": {"parts": [{"name": name, "state": "failed"} for name in failed]},
-        "public_certificates": [{"default": True, "not_before": now - 7200, "not_after": now + certificate_s}]}))
+    parts = [{"name": name, "state": "failed" if name in failed else "unknown", "failing": True} for name in (*failed, *failing)]
+    return json.dumps({"ready": is_ready, "mail_path": {"parts": parts, "trial": trial},
+                       "public_certificates": [{"default": True, "not_before": now - 7200, "not_after": now + certificate_s}]})
+
+
+def frontend(address=A, **state):
+    return answering(address, body=page(**state))
+
+
+def set_size_limit(machine, limit):
+    """Postfix's queue is on the test's own disk."""
+    (machine.root / "incoming").mkdir(exist_ok=True)
+    machine.add_program("postconf", f"#!/bin/sh\necho {machine.root}; echo {limit}; echo 0\n")
+    (machine.etc.parent / "postfix").mkdir(exist_ok=True)
+    (machine.etc.parent / "postfix/main.cf").write_text(f"message_size_limit = {limit}\n")
+
+
+def requests(server, path):
+    return server.paths.count(f"/healthz?{path}")
+
+
+def await_rounds(server, count):
+    end = server.paths.count("/status.json") + count
+    wait_for(lambda: server.paths.count("/status.json") >= end, "the watcher runs its rounds", 60)
 
 
 def test_a_fault_outweighs_the_holders_bonus_and_that_outweighs_the_rank(machine):
@@ -51,11 +74,76 @@ def test_a_fault_outweighs_the_holders_bonus_and_that_outweighs_the_rank(machine
             return run_round(machine)
 
     first, second = rate(A), rate(B)
-    with_fault, expired = rate(A, failed=["smtp"]), rate(A, certificate_s=-1)
-    with_faults = rate(B, failed=["smtp", "filter", "webmail"])
+    with_fault, expired = rate(A, failed=["nginx"]), rate(A, certificate_s=-1)
+    with_faults = rate(B, failed=["nginx", "filter", "webmail"])
     assert rate(A, failed=["dns", "delivery"]) == first, "these depend on other hosts"
     add_address(ADDRESS)
-    assert rate(B) > first > second > rate(A, failed=["smtp"]) > with_fault == expired > with_faults > rate(A, is_ready=False) > 0
+    assert rate(B) > first > second > rate(A, failed=["nginx"]) > with_fault == expired > with_faults > rate(A, failures=2) > rate(A, is_ready=False) > 0
+    assert rate(A, failures=2) == rate(A, failed=["smtp"]) == rate(A, failed=["incoming", "outgoing", "php"]), "a host that refuses mail has one fault"
+
+
+def test_a_spool_needs_half_as_much_again_as_the_largest_message(machine):
+    configure(machine, [A, B])
+    free = shutil.disk_usage(machine.root).free
+    with frontend() as own:
+        set_size_limit(machine, free // 2)
+        sound = run_round(machine)
+        own.body = page(failures=2)
+        failing = run_round(machine)
+        own.body = page()
+        set_size_limit(machine, free * 9 // 10)
+        assert sound > failing > run_round(machine) > 0
+
+
+def test_trials_run_only_while_clients_connect_or_wait(machine):
+    configure(machine, [A, B])
+    add_address(ADDRESS)
+    (machine.etc / "mail-programs").write_text("submission 127.0.0.1:5870 postfix\n")
+    with socket.create_server(("127.0.0.1", 5870)), frontend() as own, frontend(B) as other, machine.service("setup", "watch-address"):
+        await_rounds(own, 10)
+        assert set(own.paths + other.paths) == {"/healthz", "/status.json"}
+        own.body = page(clients=1)
+        await_rounds(own, 10)
+        assert requests(own, "trial") == 1
+        with socket.create_connection(("127.0.0.1", 5870)):
+            wait_for(lambda: requests(own, "thorough_trial"), "a client that waits is noticed")
+        assert not requests(other, "thorough_trial")
+
+
+def test_the_holder_keeps_its_priority_in_doubt_and_lets_the_others_check_themselves(machine):
+    configure(machine, [A, B])
+    with frontend() as own, frontend(B) as other:
+        sound = run_round(machine)
+        for doubt in page(failures=1), page(failing=["outgoing"]):
+            own.body = doubt
+            assert run_round(machine) < sound, "a host in doubt does not take the address"
+        add_address(ADDRESS)
+        with machine.service("setup", "watch-address"):
+            wait_for(lambda: requests(other, "thorough_trial"), "the other host is asked")
+            assert priority(machine) > sound
+
+
+def test_each_loss_by_failed_probes_keeps_a_host_out_for_longer(machine):
+    def seconds_until_trusted():
+        own.body = page()
+        began = time.monotonic()
+        wait_for(lambda: priority(machine) == sound, "it is trusted again", 150, pause=1)
+        return time.monotonic() - began
+
+    configure(machine, [A, B])
+    with frontend() as own:
+        sound, waits = run_round(machine), []
+        with machine.service("setup", "watch-address"):
+            for holds in True, True, False:
+                if holds:
+                    add_address(ADDRESS)
+                    wait_for(lambda: priority(machine) > sound, "it is the holder")
+                own.body = page(failures=2)
+                wait_for(lambda: priority(machine) < sound, "its priority falls")
+                add_address("203.0.113.1")  # this replaces the service address
+                wait_for(lambda: "does not hold" in machine.log.read_text().splitlines()[-1], "it has lost the address")
+                waits.append(seconds_until_trusted())
+    assert waits == pytest.approx([30, 60, 120], abs=3), "the last is a fault that it shares with the holder"
 
 
 @pytest.mark.parametrize("hosts, mupdates, stays_out", [

@@ -18,11 +18,12 @@ import schedule
 from hosts import add_address, edit, own_network
 from machines import Machine, answering, revision
 from registry import connect
-from roost import Murder, wait_for
+from roost import Murder, status, wait_for
 
 pytestmark = pytest.mark.skipif(not schedule.IS_ACTIVE, reason="the services work in rounds of ten seconds")
 
 FIRST, SECOND = "192.0.2.2", "192.0.2.3"
+SERVICE_ADDRESS = "203.0.113.40"
 MUPDATE_PORT = 3905
 
 
@@ -295,3 +296,86 @@ def test_a_host_that_lacks_settings_does_not_serve_after_a_boot(site):
     assert boot(site.second) == []
     site.first.roost("config", "set", "quotawarn", "70")
     assert "roost-frontend" in boot(site.second)
+
+
+@pytest.fixture
+def pair(site):
+    """Both hosts have joined and have a service address. The one frontend answers for both."""
+    for machine, host, row in zip((site.first, site.second), (FIRST, SECOND), revision(site.first.setup)["summary"]["hosts"]):
+        give_key(machine, host)
+        site.registry.put(f"host/{row['id']}", {"key": row["key"]})
+        (machine.etc / "service-address.settings").write_text(
+            f"address {SERVICE_ADDRESS}\nrouter-id 7\ninterface lo\nhost {host}\nhosts {FIRST} {SECOND}\nfrontends {FIRST} {SECOND}\nmupdates {FIRST}\n")
+    wait_for(lambda: status(site.m.frontends[0])["uptime_s"] > 2, "the frontend is older than any notice")
+
+    def page():
+        return json.dumps(status(site.m.frontends[0]))
+    with answering(FIRST, body=page), answering(SECOND, body=page) as site.second_port:
+        yield site
+
+
+def shut_down(machine):
+    machine.set_state("stopping")
+    printed = machine.roost("host", "serve", "--before-shutdown")
+    machine.set_state("running")
+    return printed
+
+
+@contextlib.contextmanager
+def watching(machine):
+    with machine.service("setup", "watch-address"):
+        time.sleep(3)
+        yield
+        time.sleep(3)
+
+
+def keeps_address_when_cut_off(machine):
+    add_address(SERVICE_ADDRESS)  # this replaces the hosts' network
+    with watching(machine):
+        pass
+    add_address("192.0.2.1")
+    return int((machine.run / "roost-address/priority").read_text()) > 0
+
+
+def winners(site):
+    return [machine for machine in (site.first, site.second) if keeps_address_when_cut_off(machine)]
+
+
+def test_a_reboot_lends_the_right_to_the_address_and_never_both_hosts_have_it(pair):
+    first, second = pair.first, pair.second
+    with watching(second):
+        first.roost("host", "serve", "--before-shutdown")
+    assert "reboot" not in pair.registry.get("host/1") and winners(pair) == [first], "only the unit has stopped"
+    with watching(second):
+        shut_down(first)
+    assert winners(pair) == [second]
+    with first.service("host", "serve"), watching(second):
+        wait_for(lambda: "reboot" not in pair.registry.get("host/1"), "the host is back", 60)
+    assert winners(pair) == [first]
+
+
+def test_a_forged_or_repeated_notice_gives_no_right(pair):
+    shut_down(pair.first)
+    genuine = pair.registry.get("host/1")
+    time.sleep(2)
+    with watching(pair.second):
+        time.sleep(3)
+        pair.registry.put("host/1", genuine | {"reboot": int(time.time())})
+    assert not keeps_address_when_cut_off(pair.second)
+
+
+def test_a_notice_that_outlasts_the_reboot_does_not_keep_the_right(pair):
+    right = pair.second.run / "roost-address/right-received"
+    with watching(pair.second):
+        shut_down(pair.first)
+        wait_for(right.exists, "the partner has the right")
+        wait_for(lambda: not right.exists(), "the first host has answered for too long", 300, pause=1)
+    assert "reboot" in pair.registry.get("host/1") and not keeps_address_when_cut_off(pair.second)
+
+
+def test_hosts_that_shut_down_together_keep_their_work_and_the_usual_rule(pair):
+    shut_down(pair.second)
+    last_pages = [pair.second_port.body()]
+    pair.second_port.body = lambda: last_pages.pop() if last_pages else "{}"  # its frontend stops after one more answer
+    assert "shutting down too" in shut_down(pair.first)
+    assert winners(pair) == [pair.first]

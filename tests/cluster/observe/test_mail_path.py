@@ -3,6 +3,7 @@ import contextlib
 import json
 import signal
 import subprocess
+import time
 from pathlib import Path
 
 import pytest
@@ -11,7 +12,7 @@ import released
 from imap_commands import messages
 from local import Lmtp
 from probed_mta import Milter, Relay, look_up, signer
-from roost import Murder, free_port, metric, metrics_of, reload, status, wait_for
+from roost import Murder, free_port, http, metric, metrics_of, reload, status, wait_for
 from tools import roost, write_admin_config
 
 RESULTS = b"Authentication-Results: mail.example.org;\r\n\tnone\r\n"
@@ -94,6 +95,7 @@ def repaired_host(proved):
     yield proved
     proved.incoming.filter, proved.outgoing.filter = RESULTS.__add__, proved.sign
     proved.incoming.is_stuck = proved.outgoing.is_down = proved.milter.is_hanging = False
+    proved.incoming.is_full = proved.outgoing.is_full = False
     proved.list.write_text(proved.programs)
 
 
@@ -155,6 +157,29 @@ def test_a_refusal_is_quoted_unless_a_hanging_program_explains_it(host):
     host.milter.is_hanging = True
     assert "systemctl restart rspamd" in host.reports("mail_program_down", "rspamd")["advice"]
     assert host.parts()["outgoing", None] == "unknown"
+
+
+def test_port_25_gets_no_probe_about_which_postfix_would_mail_the_postmaster(host):
+    host.outgoing.is_full = True
+    wait_for(lambda: host.outgoing.refusals > 1, "a round has ended")
+    host.incoming.is_full = True
+    assert "452 4.3.1" in wait_for(lambda: host.problems().get(("mail_path_broken", "frontend1/incoming")), "the status has the reply", 60)["text"]
+    assert host.incoming.refusals == 0
+
+
+def test_a_requested_trial_shows_whether_postfix_accepts_mail(host):
+    def trial(query):
+        assert http(f"127.0.0.1:{host.frontend.admin}", f"/healthz{query}")[0] == 200
+        return status(host.frontend)["mail_path"]["trial"]
+
+    host.outgoing.is_down = True
+    host.reports("mail_path_broken", "outgoing")
+    assert trial("")["failures"] == 0, "none runs without a request"
+    wait_for(lambda: (found := trial("?trial"))["failures"] > 1 and "451 down" in found["why"], "the failure is confirmed")
+    began, before = time.monotonic(), trial("")["failures"]
+    assert max(trial("?trial")["failures"] for _ in range(20)) <= before + 2 + time.monotonic() - began, "at most one begins each second"
+    host.outgoing.is_down = False
+    wait_for(lambda: trial("?thorough_trial")["failures"] == 0, "it passes")
 
 
 def test_a_missing_policy_service_is_named(host):

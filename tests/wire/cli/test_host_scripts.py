@@ -1,4 +1,4 @@
-"""deploy-certificate and follow-upgrades, in a mount namespace with an /etc of their own, and with stand-ins for the programs that they call.
+"""deploy-certificate, follow-upgrades and restart, in a mount namespace with an /etc of their own, and with stand-ins for the programs that they call.
 tests/site/test_restored_site.py and test_debian13.py have the real ones."""
 import hashlib
 import os
@@ -164,3 +164,12 @@ def test_webmail_follows_php(host):
         host.write({old: text, "sbin/php-fpm8.2": ""})
         host.run("follow-upgrades", "--newest-php")
         assert not old.exists() and new.read_text() == "; edited\n" and [file.read_text() for file in new.parent.glob("*.old")] == saved
+
+
+@pytest.mark.parametrize("running", ["roost-host.service", "none"])
+def test_an_upgrade_starts_the_unit_for_shutdowns_on_a_site_of_several_hosts(tmp_path, running):
+    host = Host(tmp_path)
+    host.write({"sbin/systemctl": f'#!/bin/sh\necho "$*" >>/etc/systemctl.log\ncase $* in list-units*{running}) echo {running} ;; esac\n'}, 0o755)
+    host.write({"restart": Path(ROOT, "packaging/restart").read_text()}, 0o755)
+    host.run(tmp_path / "restart")
+    assert ("start --no-block roost-shutdown.service" in (host.etc / "systemctl.log").read_text()) == (running != "none")

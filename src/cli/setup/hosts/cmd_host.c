@@ -1,8 +1,12 @@
 /* cmd_host.c - the commands of `roost host`, and its list. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "clock.h"
 #include "command.h"
+#include "health_hosts.h"
+#include "host_reboot.h"
 #include "settings_change.h"
 #include "setup_apply.h"
 #include "site_hosts.h"
@@ -78,8 +82,9 @@ static const char *listed_roles(struct setup *s, const json_t *host)
 static const char *listed_state(struct setup *s, const json_t *records, const json_t *host)
 {
 	const json_t *record = host_record_of(records, host);
+	const int64_t since_reboot_s = clock_wall_s() - (int64_t)json_get_number(record, "reboot");
 
-	if (json_get_flag(host, "maintenance"))
+	if (json_get_flag(host, "maintenance") || llabs(since_reboot_s) < HEALTH_MAX_REBOOT_S)
 		return "maintenance";
 	if (records != NULL && record == NULL)
 		return "invited";
@@ -131,6 +136,8 @@ static bool run_host_serve(const struct args *a, struct fault *why)
 		return false;
 	if (args_has(a, "--before-start"))
 		host_service_check();
+	else if (args_has(a, "--before-shutdown"))
+		host_reboot_begin();
 	else
 		host_service_run();
 	return true;
@@ -150,7 +157,7 @@ const struct cli_command roost_host = {
 const struct cli_command roost_host_list = {
 	.name = "host list",
 	.summary = "List the hosts, with their states and roles",
-	.description = "A host is `up`, `down`, in `maintenance`, `invited` until it has joined, or `behind` until it has "
+	.description = "A host is `up`, `down`, in `maintenance`, which includes a reboot, `invited` until it has joined, or `behind` until it has "
 	               "applied the latest plan.",
 	.example = "roost host list",
 	.options = OPTIONS(OPTION_JSON),
@@ -251,7 +258,10 @@ const struct cli_command roost_host_serve = {
 	.example = "roost host serve",
 	.options = OPTIONS(
 		{ .name = "--before-start",
-		  .help = "Only check once whether this host was removed or must yield, and keep its units stopped if so." }),
+		  .help = "Only check once whether this host was removed or must yield, and keep its units stopped if so." },
+		{ .name = "--before-shutdown",
+		  .help = "If the system is shutting down, notify the other hosts and pass on this one's work. The unit "
+		          "`roost-shutdown` runs this." }),
 	.effect = COMMAND_LOCAL,
 	.run = run_host_serve,
 };

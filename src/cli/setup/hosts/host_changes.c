@@ -4,6 +4,7 @@
 
 #include "clock.h"
 #include "cluster.h"
+#include "host_reboot.h"
 #include "plan_steps.h"
 #include "setup_apply.h"
 #include "site_hosts.h"
@@ -209,6 +210,7 @@ static enum step_result step_without(struct setup *s, const char *lost, struct f
 	}
 	if (!force_own_masters(s, own, why) || !plan_repair(s, why))
 		return STEP_FAILED;
+	host_reboot_reclaim_right();
 	host_report(s, NULL);
 	return STEP_DONE;
 }

@@ -12,6 +12,7 @@
 #include "site_programs.h"
 
 #define MUPDATE_DATA_DIR "/var/lib/roost/mupdate"
+#define MAINTENANCE_WAIT_S "60"
 
 static bool host_state_is(struct setup *s, const char *name, const char *value)
 {
@@ -172,16 +173,16 @@ static struct setup_list serving_units(struct setup *s)
 	return units;
 }
 
-static bool prepare_to_stop(struct setup *s, const char *unit, struct fault *why)
+static bool prepare_to_stop(struct setup *s, const char *unit, const char *wait_s, struct fault *why)
 {
 	const char *member = strchr(unit, '@');
 
 	if (strcmp(unit, "roost-frontend") == 0)
 		return !setup_unit_is(s, "is-enabled", unit) || /* an earlier run has completed this step */
-		       setup_run(s, SETUP_ARGS("roost", "queue", "hand-over"), NULL, why) != NULL;
+		       setup_run(s, SETUP_ARGS("roost", "queue", "hand-over", "--wait", wait_s), NULL, why) != NULL;
 	return member == NULL || !setup_unit_is(s, "is-active", unit) ||
 	       setup_run(s,
-	                 SETUP_ARGS("roost", "wait", "spare", "-C",
+	                 SETUP_ARGS("roost", "wait", "spare", wait_s, "-C",
 	                            arena_printf(&s->arena, INSTALLED_DIR "/backend-%s.conf", member + 1)),
 	                 NULL, why) != NULL;
 }
@@ -191,12 +192,25 @@ bool host_enter_maintenance(struct setup *s, struct fault *why)
 	const struct setup_list units = serving_units(s);
 
 	for (size_t i = 0; i < units.count; i++) {
-		if (!prepare_to_stop(s, units.at[i], why) || !setup_unit_mark(s, units.at[i], why) ||
-		    !stop_host_unit(s, "disable", units.at[i], why))
+		if (!prepare_to_stop(s, units.at[i], MAINTENANCE_WAIT_S, why) ||
+		    !setup_unit_mark(s, units.at[i], why) || !stop_host_unit(s, "disable", units.at[i], why))
 			return false;
 		(void)printf("%s: stopped for maintenance\n", units.at[i]);
 	}
 	return true;
+}
+
+/* The role comes first, because a queue that stays behind has its copies. */
+bool host_pass_on_work(struct setup *s, const char *wait_s, struct fault *why)
+{
+	const struct setup_list units = serving_units(s);
+	bool ok = true;
+
+	for (size_t i = units.count; i-- > 0;) {
+		if (!prepare_to_stop(s, units.at[i], wait_s, why))
+			ok = false;
+	}
+	return ok;
 }
 
 /* The other daemons continue, because a directory serves its registry only after it has compared one of their copies.

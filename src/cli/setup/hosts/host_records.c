@@ -106,6 +106,33 @@ void host_report(struct setup *s, const char *error)
 		(void)plan_directory_run(s, write_own_report, &r, &(struct fault){ 0 });
 }
 
+struct reboot_notice {
+	const json_t *host;
+	uint64_t since;
+	const char *proof;
+};
+
+static bool write_reboot_notice(void *arg, struct registry_txn *t, struct fault *why)
+{
+	const struct reboot_notice *n = arg;
+	char id[24];
+	const struct bytes name = bytes_of(host_id_text(id, n->host));
+	json_t *record;
+
+	if (!bytes_equal(json_get_bytes(registry_get(t, HOST_RECORDS, name), "key"), json_get_bytes(n->host, "key")))
+		return true;
+	record = registry_edit(t, HOST_RECORDS, name);
+	registry_set_number(record, "reboot", n->since);
+	registry_set_text(record, "reboot_proof", bytes_of(n->proof));
+	return true;
+}
+
+bool host_report_reboot(struct setup *s, uint64_t since, const char *proof, struct fault *why)
+{
+	return plan_directory_run(s, write_reboot_notice, &(struct reboot_notice){ plan_own_host(s), since, proof },
+	                          why);
+}
+
 static bool copy_host_record(void *records, struct bytes name, const json_t *record)
 {
 	(void)json_object_setn_new(records, (const char *)name.p, name.n, json_deep_copy(record));

@@ -7,6 +7,7 @@
 
 #include "clock.h"
 #include "file.h"
+#include "host_reboot.h"
 #include "http_get.h"
 #include "local_edits.h"
 #include "settings_trial.h"
@@ -35,6 +36,7 @@ struct follower {
 	unsigned refusals;                     /* in successive rounds */
 	uint64_t resume_ms;                    /* until then, a paused host waits for its partner's plan */
 	char printed[FAULT_WHAT_MAX];
+	bool is_back; /* no notice of a reboot is left */
 	bool is_finished;
 };
 
@@ -327,6 +329,16 @@ static void note_round(struct setup *s, struct follower *f, const char *error)
 		s->turn_name = json_get_text(plan_own_host(s), "name"); /* in case an interrupted run has left it */
 }
 
+/* Soon after a boot, the next poll repeats this. */
+static void end_reboot(struct setup *s, struct follower *f)
+{
+	if (f->is_back || s->lacks_directory || plan_own_host(s) == NULL)
+		return;
+	f->is_back = host_reboot_end(s);
+	if (!f->is_back && clock_mono_ms() < f->resume_ms)
+		f->next_round_ms = 0;
+}
+
 static void run_round(struct follower *f)
 {
 	struct setup s = follower_setup();
@@ -345,8 +357,10 @@ static void run_round(struct follower *f)
 			note_round(&s, f, NULL);
 		else
 			note_round(&s, f, why.what);
-		if (s.revision != NULL)
+		if (s.revision != NULL) {
+			end_reboot(&s, f);
 			plan_offer_to_former_directory(&s);
+		}
 	}
 	setup_close(&s);
 }

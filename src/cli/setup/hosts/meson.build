@@ -3,6 +3,7 @@ layer_sources += files(
   'host_changes.c',
   'host_edits.c',
   'host_local.c',
+  'host_reboot.c',
   'host_records.c',
   'host_service.c',
   'host_table.c',

@@ -104,6 +104,8 @@ void plan_forget_conflict(void);
 
 /* Write this host's record. ERROR is NULL, or why it cannot apply the plan. Failures are ignored. */
 void host_report(struct setup *s, const char *error);
+/* Note in it that this host has been shutting down SINCE that time, or with 0, that it is back. PROOF may be NULL. */
+bool host_report_reboot(struct setup *s, uint64_t since, const char *proof, struct fault *why);
 /* All hosts' records by id; NULL without a directory. */
 json_t *host_records_read(struct setup *s);
 /* The record of HOST, an element of a summary. NULL: the machine with its key has not reported yet. */
@@ -129,6 +131,8 @@ bool host_has_old_directory(struct setup *s);
 bool host_leave_old_directory(struct setup *s, struct fault *why);
 /* Pass on the clients, the queue and the master role, and keep these units stopped. */
 bool host_enter_maintenance(struct setup *s, struct fault *why);
+/* The same waits, for a shutdown in which systemd stops the units. Each ends after WAIT_S seconds without progress. */
+bool host_pass_on_work(struct setup *s, const char *wait_s, struct fault *why);
 /* Stop the units that serve clients, or start those of them that are enabled. */
 void host_pause(struct setup *s);
 void host_resume(struct setup *s);

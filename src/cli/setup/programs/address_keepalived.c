@@ -13,7 +13,7 @@
 
 #include "address_watch.h"
 #include "file.h"
-#include "ip_address.h"
+#include "net_interfaces.h"
 #include "words.h"
 
 /* After three advertisements of 0.6 s, the address moves before a client's third attempt to connect. A fault that ends
@@ -24,15 +24,6 @@ static const char vrrp_instance_start[] =
 	"vrrp_instance roost {\n    version 3\n    state BACKUP\n    priority 1\n    advert_int 0.6\n"
 	"    preempt_delay 5\n    track_file {\n        host_fitness\n    }\n"
 	"    notify_master_rx_lower_pri \"/usr/bin/touch " ADDRESS_CONTESTED_PATH "\"\n";
-
-static struct ip_address ip_of_socket(const struct sockaddr *a)
-{
-	if (a != NULL && a->sa_family == AF_INET)
-		return ip_address_of(bytes_make(&((const struct sockaddr_in *)(const void *)a)->sin_addr, 4));
-	if (a != NULL && a->sa_family == AF_INET6)
-		return ip_address_of(bytes_make(&((const struct sockaddr_in6 *)(const void *)a)->sin6_addr, 16));
-	return (struct ip_address){ 0 };
-}
 
 static unsigned prefix_length_of(const struct ifaddrs *i)
 {

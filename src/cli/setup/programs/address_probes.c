@@ -1,27 +1,29 @@
 /* address_probes.c - finds out whether this host works, and which other hosts it reaches. These probes run every
- * second, so they write no line into any log. A program that hangs is noticed by the frontend's own checks, which are
- * slower. */
+ * second, so they write no line into any log. A program that hangs is noticed by the frontend's trials and rounds. */
 #include <errno.h>
 #include <netdb.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 
 #include "address_watch.h"
+#include "admin.h"
 #include "clock.h"
 #include "file.h"
 #include "health.h"
 #include "host_lookup.h"
 #include "http_get.h"
+#include "site_hosts.h"
 #include "words.h"
 
 #define PEER_PROBE_MS 500
 #define PEER_LOOKUP_MS 4000
 #define OWN_STATUS_MS 3000
 #define OWN_PAGE_MS 300
-#define PEER_REQUEST "GET /healthz HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
+#define PEER_REQUEST "GET /healthz%s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
 
 static const char *status_address_of(struct setup *s, const char *host)
 {
@@ -97,13 +99,13 @@ static int connect_to_peer(struct setup *s, struct address_peer *p)
 }
 
 /* The socket is closed when the probe has ended. */
-static void continue_peer_probe(struct address_peer *p, struct pollfd *f)
+static void continue_peer_probe(struct address_peer *p, struct pollfd *f, const char *request)
 {
 	char response[512];
 	ssize_t n;
 
 	if (f->events == POLLOUT) {
-		n = send(f->fd, PEER_REQUEST, strlen(PEER_REQUEST), MSG_NOSIGNAL);
+		n = send(f->fd, request, strlen(request), MSG_NOSIGNAL);
 		p->is_reached = n >= 0 || errno == ECONNREFUSED;
 		f->events = POLLIN;
 		if (n >= 0)
@@ -115,8 +117,9 @@ static void continue_peer_probe(struct address_peer *p, struct pollfd *f)
 	file_close(&f->fd);
 }
 
-void address_probe_peers(struct address_round *r)
+void address_probe_peers(struct address_round *r, bool asks_for_trial)
 {
+	const char *request = arena_printf(&r->s->arena, PEER_REQUEST, asks_for_trial ? "?" ADMIN_THOROUGH_TRIAL : "");
 	struct pollfd *fds = arena_array(&r->s->arena, r->peer_count + 1, sizeof(*fds));
 	size_t running = 0;
 	uint64_t end;
@@ -132,7 +135,7 @@ void address_probe_peers(struct address_round *r)
 		for (size_t i = 0; i < r->peer_count; i++) {
 			if (fds[i].revents == 0)
 				continue;
-			continue_peer_probe(&r->peers[i], &fds[i]);
+			continue_peer_probe(&r->peers[i], &fds[i], request);
 			running -= fds[i].fd < 0;
 		}
 	}
@@ -140,8 +143,14 @@ void address_probe_peers(struct address_round *r)
 		file_close(&fds[i].fd);
 }
 
-/* Append the listening ports in a table of the kernel, as words. It lists them before all connections. */
-static void add_listening_ports(const char *path, struct buffer *to)
+/* The kernel's listening ports, as words. */
+struct listening_ports {
+	struct buffer all;
+	struct buffer with_backlog; /* connections wait there for the program to accept them */
+};
+
+/* A table lists the listening sockets before all connections. For those, its receive queue is the backlog. */
+static void add_listening_ports(const char *path, struct listening_ports *to)
 {
 	FILE *table = fopen(path, "re");
 	char line[256];
@@ -149,69 +158,115 @@ static void add_listening_ports(const char *path, struct buffer *to)
 	if (table == NULL)
 		return;
 	for (bool is_heading = true; fgets(line, sizeof(line), table) != NULL; is_heading = false) {
-		struct bytes rest = bytes_of(line), local, word;
+		struct bytes rest = bytes_of(line), fields[5]; /* number, local, remote, state, queues */
+		unsigned long port;
+		size_t count = 0;
 
 		if (is_heading)
 			continue;
-		if (!words_next(&rest, &word) || !words_next(&rest, &local) || !words_next(&rest, &word) ||
-		    !words_next(&rest, &word) || !bytes_equal_str(word, "0A"))
+		while (count < 5 && words_next(&rest, &fields[count]))
+			count++;
+		if (count < 5 || !bytes_equal_str(fields[3], "0A"))
 			break;
-		buffer_addf(to, " %lu",
-		            strtoul((const char *)bytes_from(local, bytes_find(local, ':') + 1).p, NULL, 16));
+		port = strtoul((const char *)bytes_from(fields[1], bytes_find(fields[1], ':') + 1).p, NULL, 16);
+		buffer_addf(&to->all, " %lu", port);
+		if (!bytes_ends(fields[4], BYTES_LIT(":00000000")))
+			buffer_addf(&to->with_backlog, " %lu", port);
 	}
 	(void)fclose(table);
 }
 
-static void add_host_fault(struct address_round *r, struct address_health *h, struct bytes what)
+void address_add_fault(struct address_health *h, const char *name, enum address_refusal refusal)
 {
-	const char *name = arena_str(&r->s->arena, what);
+	h->refusal = MAX(h->refusal, refusal);
+	if (h->faults.count == SETUP_LIST_MAX || setup_list_has(&h->faults, name))
+		return;
+	h->faults.at[h->faults.count++] = name;
+	h->minor_faults += refusal == ADDRESS_ACCEPTS;
+}
 
-	if (h->faults.count < SETUP_LIST_MAX && !setup_list_has(&h->faults, name))
-		h->faults.at[h->faults.count++] = name;
+/* Whether users need this part of the mail path, or this line of the list of programs, to send mail. */
+static bool is_needed_to_send(struct bytes name)
+{
+	return words_have(BYTES_LIT("smtp site-smtp submission submissions policy rspamd incoming outgoing"), name);
+}
+
+static bool has_port_of(const struct buffer *ports, struct bytes address)
+{
+	const struct bytes server = bytes_sub(address, 0, bytes_find(address, '/'));
+
+	return words_have(buffer_bytes(ports), bytes_from(server, bytes_rfind(server, ':') + 1));
 }
 
 /* ADDRESS is HOST:PORT, perhaps with the path of a page. A page that is only slow does not count. */
-static bool is_program_serving(struct setup *s, struct bytes address, struct bytes ports)
+static bool is_program_serving(struct setup *s, struct bytes address, const struct listening_ports *ports)
 {
 	const struct bytes server = bytes_sub(address, 0, bytes_find(address, '/')),
 			   page = bytes_from(address, server.n);
 
-	return words_have(ports, bytes_from(server, bytes_rfind(server, ':') + 1)) &&
+	return has_port_of(&ports->all, address) &&
 	       (page.n == 0 || http_get(arena_str(&s->arena, server), arena_str(&s->arena, page), OWN_PAGE_MS) < 300);
 }
 
-static void probe_listed_programs(struct address_round *r, struct address_health *h)
+static void probe_listed_program(struct setup *s, struct bytes line, const struct listening_ports *ports,
+                                 struct address_health *h)
 {
-	struct buffer ports = { 0 };
+	struct bytes name, address, unit;
+
+	if (!words_next(&line, &name) || !words_next(&line, &address) || !words_next(&line, &unit))
+		return;
+	if (name.p[0] == '#' || address.p[0] == '/' || bytes_equal_str(name, "service-address"))
+		return;
+	if (!is_program_serving(s, address, ports))
+		address_add_fault(h, arena_str(&s->arena, unit),
+		                  is_needed_to_send(name) ? ADDRESS_CANNOT_ACCEPT : ADDRESS_ACCEPTS);
+	if (is_needed_to_send(name) && has_port_of(&ports->with_backlog, address))
+		h->has_backlog = true;
+}
+
+static void probe_listed_programs(struct setup *s, struct address_health *h)
+{
+	struct listening_ports ports = { 0 };
 	struct bytes list;
 
 	add_listening_ports("/proc/net/tcp", &ports);
 	add_listening_ports("/proc/net/tcp6", &ports);
-	(void)setup_read(r->s, SETUP_PROGRAM_LIST, &list, NULL);
-	while (list.n > 0) {
-		struct bytes line = bytes_cut(&list, '\n'), name, address, unit;
-
-		if (words_next(&line, &name) && name.p[0] != '#' && words_next(&line, &address) &&
-		    address.p[0] != '/' && words_next(&line, &unit) && !bytes_equal_str(name, "service-address") &&
-		    !is_program_serving(r->s, address, buffer_bytes(&ports)))
-			add_host_fault(r, h, unit);
-	}
-	buffer_fini(&ports);
+	(void)setup_read(s, SETUP_PROGRAM_LIST, &list, NULL);
+	while (list.n > 0)
+		probe_listed_program(s, bytes_cut(&list, '\n'), &ports, h);
+	buffer_fini(&ports.all);
+	buffer_fini(&ports.with_backlog);
 }
 
-/* The other parts depend on other hosts, or do not affect clients. */
-static void read_mail_path(struct address_round *r, const json_t *status, struct address_health *h)
+static void read_path_part(const json_t *part, struct address_health *h)
 {
-	const json_t *parts = json_object_get(json_object_get(status, "mail_path"), "parts"), *part;
+	const char *name = json_get_text(part, "name"), *unit = json_get_text(part, "unit");
+	const bool has_failed = strcmp(json_get_text(part, "state"), "failed") == 0;
+
+	/* These depend on other hosts, or do not affect clients. */
+	if (words_have(BYTES_LIT("delivery dns redis service-address"), bytes_of(name)))
+		return;
+	if (has_failed)
+		address_add_fault(h, unit[0] != '\0' ? unit : name,
+		                  is_needed_to_send(bytes_of(name)) ? ADDRESS_FAILS_PROBES : ADDRESS_ACCEPTS);
+	else if (json_get_flag(part, "failing") && is_needed_to_send(bytes_of(name)))
+		h->refusal = MAX(h->refusal, ADDRESS_IS_DOUBTFUL);
+}
+
+static void read_mail_path(struct setup *s, const json_t *path, struct address_health *h)
+{
+	const json_t *trial = json_object_get(path, "trial"), *part;
 	size_t i;
 
-	json_array_foreach (parts, i, part) {
-		const char *name = json_get_text(part, "name"), *unit = json_get_text(part, "unit");
-
-		if (strcmp(json_get_text(part, "state"), "failed") == 0 &&
-		    !words_have(BYTES_LIT("delivery dns redis service-address"), bytes_of(name)))
-			add_host_fault(r, h, bytes_of(unit[0] != '\0' ? unit : name));
-	}
+	json_array_foreach (json_object_get(path, "parts"), i, part)
+		read_path_part(part, h);
+	h->clients = json_get_number(trial, "clients");
+	h->has_failed_trial = json_get_number(trial, "failures") > 0;
+	if (json_get_number(trial, "failures") > 1)
+		address_add_fault(h, arena_printf(&s->arena, "sending (%.100s)", json_get_text(trial, "why")),
+		                  ADDRESS_FAILS_PROBES);
+	else if (h->has_failed_trial)
+		h->refusal = MAX(h->refusal, ADDRESS_IS_DOUBTFUL);
 }
 
 static bool has_public_certificate(const json_t *status)
@@ -227,16 +282,17 @@ static bool has_public_certificate(const json_t *status)
 	return false;
 }
 
-void address_probe_host(struct address_round *r, struct address_health *health_r)
+void address_probe_host(struct address_round *r, const char *query, struct address_health *health_r)
 {
-	json_t *status = http_get_status_page(status_address_of(r->s,
-	                                                        setup_is_address(r->host) ? r->host : "127.0.0.1"),
-	                                      OWN_STATUS_MS);
+	const char *address = status_address_of(r->s, setup_is_address(r->host) ? r->host : "127.0.0.1");
+	const json_t *status;
 
-	*health_r = (struct address_health){ .has_frontend = json_get_flag(status, "ready") };
-	probe_listed_programs(r, health_r);
-	read_mail_path(r, status, health_r);
-	if (!has_public_certificate(status))
-		add_host_fault(r, health_r, BYTES_LIT("certificate"));
-	json_decref(status);
+	if (query != NULL)
+		(void)http_get(address, arena_printf(&r->s->arena, "/healthz%s", query), OWN_PAGE_MS);
+	status = setup_keep_json(r->s, http_get_status_page(address, OWN_STATUS_MS));
+	*health_r = (struct address_health){ .status = status,
+		                             .has_frontend = json_get_flag(status, "ready"),
+		                             .has_certificate = has_public_certificate(status) };
+	probe_listed_programs(r->s, health_r);
+	read_mail_path(r->s, json_object_get(status, "mail_path"), health_r);
 }

@@ -21,6 +21,7 @@
 #include "clock.h"
 #include "command.h"
 #include "file.h"
+#include "host_reboot.h"
 #include "net_address.h"
 #include "process.h"
 #include "words.h"
@@ -37,7 +38,10 @@
 /* The priority is 1 + LEVEL_STEP * (MAX_LEVEL - level) + the holder's bonus + a part that separates equal hosts. */
 #define LEVEL_STEP 20
 #define MAX_LEVEL 11
-#define FRONTEND_LEVELS 6 /* as many for a failed hook; each other fault is one, and they count for less together */
+#define FRONTEND_LEVELS 6 /* as many for a failed hook; all other faults count for less together */
+#define MAX_MINOR_LEVELS 2
+#define FAILED_PROBES_LEVELS 3
+#define CANNOT_ACCEPT_LEVELS 4
 #define HOLDER_BONUS 10
 #define MAX_RANK_BONUS 8
 #define STAY_OUT (-254)
@@ -58,19 +62,25 @@ struct address_watch {
 	size_t peer_count;     /* in the last round */
 	bool awaits_new_hosts; /* the plan has grown, and this host has held the address without a majority since */
 	uint64_t rejected_ms;  /* when a host has last rejected this one; 0: never */
+	struct reboot_watch reboots;
 	struct address_hook hook;
+	struct address_acceptance acceptance;
 	char problem[FAULT_WHAT_MAX]; /* for the status; empty: there is none */
 	char logged[2 * FAULT_WHAT_MAX];
 };
 
 /* If the network splits the hosts in half, the side with the directory continues. One of two hosts does not need a
- * partner that runs no keepalived. */
+ * partner that runs no keepalived, or that is rebooting. */
 static bool reaches_enough_hosts(const struct address_round *r)
 {
 	size_t mupdates = words_have(site_address_setting(r->settings, "mupdates"), bytes_of(r->host));
 	size_t reached = 1, reached_mupdates = mupdates;
 
 	if (r->peer_count == 1 && (!r->peers[0].is_frontend || r->peers[0].is_in_maintenance))
+		return true;
+	if (r->peer_count == 1 && host_reboot_has_given_right())
+		return r->peers[0].is_reached;
+	if (r->peer_count == 1 && host_reboot_has_received_right())
 		return true;
 	for (const struct address_peer *p = r->peers; p < r->peers + r->peer_count; p++) {
 		reached += p->is_reached;
@@ -105,6 +115,8 @@ static const char *reason_to_stay_out(struct address_watch *w, const struct addr
 	}
 	w->cut_off_rounds = is_host_cut_off(w, r, holds) ? w->cut_off_rounds + 1 : 0;
 	w->rejected_rounds = rejecting == NULL || (holds && is_admitted) ? 0 : w->rejected_rounds + 1;
+	if (w->cut_off_rounds > patience && r->peer_count == 1 && host_reboot_has_given_right())
+		return "this host has not reached its partner since its reboot; if that is off, run `roost host alone`";
 	if (w->cut_off_rounds > patience)
 		return "this host reaches too few of the others";
 	if (w->rejected_rounds > patience) {
@@ -225,11 +237,21 @@ static int rank_bonus(const struct address_round *r)
 	return count > 1 ? MIN(MAX_RANK_BONUS, MAX_RANK_BONUS * later / (count - 1)) : 0;
 }
 
+/* A host that refuses mail soon has further faults, at different times on each host, so those do not count. */
+static int levels_of_programs(const struct address_health *health)
+{
+	if (health->refusal == ADDRESS_CANNOT_ACCEPT)
+		return CANNOT_ACCEPT_LEVELS;
+	if (health->refusal == ADDRESS_FAILS_PROBES)
+		return FAILED_PROBES_LEVELS;
+	return (int)MIN(health->minor_faults, MAX_MINOR_LEVELS);
+}
+
 static int address_priority(const struct address_watch *w, const struct address_round *r,
                             const struct address_health *health, bool holds)
 {
 	const int level = FRONTEND_LEVELS * (!health->has_frontend + (w->hook.failed_ms != 0)) +
-	                  (int)MIN(health->faults.count, FRONTEND_LEVELS - 1);
+	                  levels_of_programs(health) + !health->has_certificate;
 
 	return LEVEL_STEP * (MAX_LEVEL - MIN(level, MAX_LEVEL)) + (holds ? HOLDER_BONUS : 0) + rank_bonus(r);
 }
@@ -240,6 +262,8 @@ static void log_address_state(struct address_watch *w, struct setup *s, const st
 
 	for (size_t i = 0; i < health->faults.count; i++)
 		faults = arena_printf(&s->arena, "%s %s", faults, health->faults.at[i]);
+	if (!health->has_certificate)
+		faults = arena_printf(&s->arena, "%s certificate", faults);
 	line = arena_printf(&s->arena, "this host %s the service address%s%.200s%s%s",
 	                    holds ? "holds" : "does not hold", faults[0] != '\0' ? "; missing or not working:" : "",
 	                    faults, w->problem[0] != '\0' ? "; " : "", w->problem);
@@ -265,7 +289,7 @@ static bool run_address_round(struct address_watch *w, struct setup *s, bool is_
 	address_find_peers(&r);
 	is_configured = address_write_keepalived(&r, why);
 	holds = address_is_held(&r);
-	address_probe_peers(&r);
+	address_probe_peers(&r, w->acceptance.asks_peers);
 	obstacle = reason_to_stay_out(w, &r, holds);
 	problem = is_only ? NULL : tend_address_hook(w, &r, holds && obstacle == NULL);
 	if (!is_configured && !holds)
@@ -275,7 +299,10 @@ static bool run_address_round(struct address_watch *w, struct setup *s, bool is_
 	               : obstacle != NULL ? obstacle
 	               : problem != NULL  ? problem
 	                                  : "");
-	address_probe_host(&r, &health);
+	address_probe_host(&r, w->acceptance.trial_query, &health);
+	address_judge_acceptance(&w->acceptance, &health, address_is_held(&r));
+	if (r.peer_count == 1)
+		host_reboot_follow_partner(s, &w->reboots, health.status, r.peers[0].name, r.peers[0].admits);
 	log_address_state(w, s, &health, holds);
 	return address_write_file(s, ADDRESS_PRIORITY_PATH,
 	                          arena_printf(&s->arena, "%d\n",
@@ -305,7 +332,7 @@ static void report_address_until(const struct address_watch *w, int listener, ui
 static bool run_watch_address(const struct args *a, struct fault *why)
 {
 	const bool is_only = args_has(a, "--once");
-	struct address_watch w = { .began_ms = clock_mono_ms() };
+	struct address_watch w = { .began_ms = clock_mono_ms(), .reboots.since = clock_wall_s() };
 	int listeners[NET_LISTEN_MAX];
 
 	if (!setup_exists(ADDRESS_SETTINGS_PATH))
@@ -316,7 +343,7 @@ static bool run_watch_address(const struct args *a, struct fault *why)
 		return false;
 	for (bool is_first = true;; is_first = false) {
 		const uint64_t next_ms = clock_mono_ms() + WATCH_ROUND_MS;
-		struct setup s = { 0 };
+		struct setup s = { .dir = SETUP_SITE_DIR };
 		const bool ok = run_address_round(&w, &s, is_first, is_only, why);
 
 		arena_fini(&s.arena);

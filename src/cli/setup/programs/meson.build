@@ -1,4 +1,5 @@
 layer_sources += files(
+  'address_acceptance.c',
   'address_keepalived.c',
   'address_probes.c',
   'address_watch.c',

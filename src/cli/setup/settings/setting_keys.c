@@ -113,7 +113,7 @@ static void release_parsed_line(void *config)
 /* A configuration that has only this line. It lives in the arena. */
 static const struct config *parse_one_line(struct setup *s, const char *key, const char *value, struct fault *why)
 {
-	const char *prefix = ": line 1: ";
+	const char *end_of_place;
 	struct fault cause;
 	struct config *c = config_parse(bytes_of(arena_printf(&s->arena, "%s: %s\n", key, value)), "", &cause);
 
@@ -121,9 +121,9 @@ static const struct config *parse_one_line(struct setup *s, const char *key, con
 		arena_on_free(&s->arena, release_parsed_line, c);
 		return c;
 	}
-	if (!bytes_starts(bytes_of(cause.what), bytes_of(prefix)))
-		prefix = "";
-	(void)fault_set(why, FAULT_CLIENT, "%s", cause.what + strlen(prefix));
+	/* A fault of the line begins with the empty path and the line's number, each with a colon. */
+	end_of_place = cause.what[0] == ':' ? strchr(cause.what + 1, ':') : NULL;
+	(void)fault_set(why, FAULT_CLIENT, "%s", end_of_place != NULL ? end_of_place + 2 : cause.what);
 	return NULL;
 }
 

@@ -11,6 +11,7 @@
 #define ADDRESS_HOOK_PATH INSTALLED_DIR "/" ADDRESS_HOOK_FILE
 #define ADDRESS_KEEPALIVED_PATH "/etc/keepalived/keepalived.conf"
 #define ADDRESS_DROP_IN_PATH "/etc/systemd/system/keepalived.service.d/roost.conf"
+#define ADDRESS_RUN_DIR "/run/roost-address"
 #define ADDRESS_REPORT_LISTEN "127.0.0.1:2590"
 
 /* Take one or two addresses, or "none". */

@@ -28,6 +28,8 @@ static enum fe_address_result unknown_if_agreed(struct fe_lookup *l, struct regi
 	if (!lookup_rules_differ(l->fe->role, t, subject))
 		return FE_ADDRESS_UNKNOWN;
 	l->is_disputed = true;
+	if (subject == LOOKUP_BEFORE_REFUSAL && !lookup_rules_differ(l->fe->role, t, LOOKUP_OF_USERS))
+		return fe_address_defer(l, "a frontend of an earlier release may know this address, try again later");
 	return fe_address_defer(l, "the frontends disagree on how they find users; see roost status");
 }
 
@@ -348,7 +350,7 @@ enum fe_address_result fe_address_resolve(struct fe_lookup *l, struct bytes addr
 	t = registry_read();
 	result = resolve_address(l, t, l->address, 1);
 	if (result == FE_ADDRESS_UNKNOWN)
-		result = unknown_if_agreed(l, t, LOOKUP_OF_USERS);
+		result = unknown_if_agreed(l, t, LOOKUP_BEFORE_REFUSAL);
 	if (result != FE_ADDRESS_WAITS && registry_has_failed(t, NULL))
 		result = unknown_if_certain(l, t);
 	registry_end(&t);

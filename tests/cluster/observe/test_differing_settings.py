@@ -172,10 +172,15 @@ def test_a_released_frontend_causes_no_alarm():
     keys = {**NAMES, "loops": 1, "autocreate_post": "yes", "imap_max_line": "128K"}
     with Murder(limits=NAMES, loops=1) as m:
         new = add_mx(m, **keys)
-        m.add_frontend(keys, executable=released.executable())
+        old = m.add_frontend(keys, executable=released.executable())
         m.create_user("fred")
         wait_for_grace(m.first, new)
-        assert not differences(new) and answers(new, "nobody@example.org") == REFUSED
+        assert not differences(new) and answers(new, "fred@example.org") == DELIVERED
+        m.roost("alias", "add", "@example.org", "fred")
+        assert answers(new, "nobody@example.org") == DELIVERED, "the catch-all applies"
+        m.roost("alias", "remove", "@example.org", "fred")
+        upgrade(old)
+        wait_for_answers([new], "nobody@example.org", REFUSED)
 
 
 def add_released_frontend(m, keys):
@@ -198,9 +203,12 @@ def test_a_frontend_without_ldap_bounces_nothing_beside_a_released_one(layout):
         m = undo.enter_context(Murder(limits=NAMES, loops=1))
         old = add_released_frontend(m, {**NAMES, "loops": 1, **ldap})
         early = add_mx(m)
-        wait_for_answers([early], "nobody@example.org", REFUSED)
+        m.create_user("fred")
+        m.roost("alias", "add", "@example.org", "fred")
+        wait_for_answers([early], "nobody@example.org", DELIVERED)
         assert delivery_code(old, "otto@example.org", b"Subject: x\r\n\r\nx\r\n", "pat@example.net") == 250
         wait_for_answers([early], "lena.berg@example.org", DEFERRED)
+        m.roost("alias", "remove", "@example.org", "fred")
         early.stop()
         wait_for(lambda: m.roost("frontend", "forget", early.name, check=False).returncode == 0, "it is forgotten")
 
@@ -245,15 +253,21 @@ def test_a_host_that_joins_beside_a_released_frontend_bounces_nothing():
 @pytest.mark.real_time
 @pytest.mark.older_layout
 @pytest.mark.skipif(not HAS_SLAPD, reason="slapd is not installed")
-@pytest.mark.known_fault("Without setup, beside a frontend of 0.5.0 whose LDAP nobody has used yet, a frontend without LDAP bounces its users' mail.")
 def test_the_first_mail_for_ldap_does_not_bounce_beside_a_released_frontend():
     slapd = Slapd(entries=[person("lena", mail="lena.berg@example.org")])
     ldap = {"account_source": "ldap", "ldap_uri": slapd.url, "ldap_base": "dc=example"}
     with contextlib.ExitStack() as undo:
         undo.callback(slapd.stop)
         m = undo.enter_context(Murder(limits=NAMES, loops=1))
-        add_released_frontend(m, {**NAMES, "loops": 1, **ldap})
-        assert answers(add_mx(m), "lena.berg@example.org")[:2] == DEFERRED[:2]
+        old = add_released_frontend(m, {**NAMES, "loops": 1, **ldap})
+        upgraded = add_released_frontend(m, {**NAMES, "loops": 1})
+        upgrade(upgraded)
+        new = add_mx(m)
+        assert answers(new, "lena.berg@example.org")[:2] == DEFERRED[:2]
+        wait_for(lambda: delivery_code(upgraded, "nobody@example.org", b"x\r\n", "pat@example.net") == 550, "an upgraded frontend answers as before")
+        old.stop()
+        wait_for(lambda: m.roost("frontend", "forget", old.name, check=False).returncode == 0, "it is forgotten")
+        wait_for_answers([new], "nobody@example.org", REFUSED)
 
 
 def documented_scopes():

@@ -16,6 +16,7 @@
 #define NEWCOMER_FIELD "newcomer" /* the frontend has never run a release without these rules */
 /* A frontend that is down still counts for this long. It may be the only one that knows the users. */
 #define LOOKUP_ABSENCE_MS (3600 * 1000)
+#define LOOKUP_RESTART_MS (300 * 1000) /* the same, if nothing suggests that it knows other users */
 
 static atomic_bool do_all_records_agree;
 
@@ -139,7 +140,7 @@ static bool is_lookup_difference(const struct lookup_comparison *c, const json_t
 		return false;
 	if (!is_read_by_source(c->own, key) || !is_read_by_source(other, key))
 		return false;
-	return c->subject == LOOKUP_OF_USERS || can_hide_domains(other, key);
+	return c->subject != LOOKUP_OF_DOMAINS || can_hide_domains(other, key);
 }
 
 /* The first key of the object KEYS in which OTHER differs, or NULL. */
@@ -155,40 +156,45 @@ static const char *first_lookup_difference(const struct lookup_comparison *c, co
 	return NULL;
 }
 
-/* A host that joins a site before its upgrade is complete inherits no edits, and nobody may have used the others'
- * source yet. Deferring costs little there, because the sender tries another host. */
-static bool has_joined_site(const struct lookup_comparison *c, const json_t *record)
+/* A frontend that is added before an upgrade is complete may lack a source of the released one, OTHER, that nobody has
+ * used yet. That is likely in a site, where it inherits no edits. Elsewhere the operator has written its file, so it
+ * only leaves refusals to OTHER while that runs, which delays no deliverable mail. */
+static bool doubts_as_newcomer(const struct lookup_comparison *c, const json_t *own_record, struct bytes other)
 {
-	if (record != NULL && !json_get_flag(record, NEWCOMER_FIELD))
+	if (own_record != NULL && !json_get_flag(own_record, NEWCOMER_FIELD))
 		return false;
-	return registry_peek(c->txn, SITE_RECORDS, BYTES_LIT(SITE_HOSTS_RECORD)) != NULL;
+	if (registry_peek(c->txn, SITE_RECORDS, BYTES_LIT(SITE_HOSTS_RECORD)) != NULL)
+		return true;
+	if (c->subject != LOOKUP_BEFORE_REFUSAL)
+		return false;
+	return c->includes_absent || roster_frontend_may_return(c->role->roster, other, LOOKUP_RESTART_MS);
 }
 
 /* Frontends up to 0.5.0 publish no rules. Accounts from LDAP or SQL show that they may have a source which this one
  * lacks. Only the login process may read those bindings, so its frontend assumes the worse until it has published. */
-static bool may_lack_released_source(const struct lookup_comparison *c)
+static bool may_lack_released_source(const struct lookup_comparison *c, struct bytes other)
 {
 	const struct config *config = c->role->config;
 	const json_t *record;
 
-	if (c->subject != LOOKUP_OF_USERS || json_object_get(c->own, "account_source") != NULL)
+	if (c->subject == LOOKUP_OF_DOMAINS || json_object_get(c->own, "account_source") != NULL)
 		return false;
 	record = own_naming_record(config, c->txn);
-	if (has_joined_site(c, record))
+	if (doubts_as_newcomer(c, record, other))
 		return true;
 	if (!has_login_process(config))
 		return is_source_in_use(c->txn, config);
 	return record == NULL || json_get_flag(record, SOURCE_IN_USE_FIELD);
 }
 
-/* The key in which the frontend with RECORD differs, or NULL. */
-static const char *differing_lookup_key(const struct lookup_comparison *c, const json_t *record)
+/* The key in which the FRONTEND with RECORD differs, or NULL. */
+static const char *differing_lookup_key(const struct lookup_comparison *c, struct bytes frontend, const json_t *record)
 {
 	const json_t *other = json_object_get(record, LOOKUP_FIELD);
 	const char *key;
 
 	if (other == NULL)
-		return may_lack_released_source(c) ? "account_source" : NULL;
+		return may_lack_released_source(c, frontend) ? "account_source" : NULL;
 	key = first_lookup_difference(c, other, other);
 	return key != NULL ? key : first_lookup_difference(c, other, c->own);
 }
@@ -201,7 +207,7 @@ static bool compare_lookup_record(void *arg, struct bytes name, const json_t *re
 
 	if (bytes_equal_str(frontend, config_string(c->role->config, "member")))
 		return true;
-	key = differing_lookup_key(c, record);
+	key = differing_lookup_key(c, frontend, record);
 	if (key == NULL)
 		return true;
 	if (!c->includes_absent && !roster_frontend_may_return(c->role->roster, frontend, LOOKUP_ABSENCE_MS))
@@ -222,7 +228,7 @@ static bool find_lookup_difference(struct lookup_comparison *c)
 /* A frontend returns without a change of its record, so those of absent frontends count here. */
 void lookup_rules_refresh(const struct role *r, struct registry_txn *t)
 {
-	struct lookup_comparison c = { .role = r, .txn = t, .subject = LOOKUP_OF_USERS, .includes_absent = true };
+	struct lookup_comparison c = { .role = r, .txn = t, .subject = LOOKUP_BEFORE_REFUSAL, .includes_absent = true };
 
 	if (on_demand_is_active())
 		do_all_records_agree = false;

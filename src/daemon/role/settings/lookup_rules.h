@@ -7,7 +7,11 @@
 #include "registry_txn.h"
 #include "role.h"
 
-enum lookup_subject { LOOKUP_OF_USERS, LOOKUP_OF_DOMAINS };
+enum lookup_subject {
+	LOOKUP_OF_USERS,
+	LOOKUP_OF_DOMAINS,
+	LOOKUP_BEFORE_REFUSAL, /* of users, for an address whose mail would otherwise bounce */
+};
 
 /* Write the rules of CONFIG into a frontend's RECORD. Only in an update. */
 void lookup_rules_write(struct registry_txn *t, json_t *record, const struct config *config);

@@ -123,6 +123,11 @@ bool registry_can_update(void)
 	return registry_is_current();
 }
 
+bool registry_is_stopping(void)
+{
+	return atomic_load(&registry.is_stopping);
+}
+
 bool registry_is_stuck(void)
 {
 	return registry_has_problem() && (atomic_load(&registry.is_complete) || !registry.is_temporary) &&

@@ -18,6 +18,8 @@ bool registry_suits(enum registry_use use);
 
 /* Whether an update can succeed now. Background work waits for this; watchers are called when it becomes true. */
 bool registry_can_update(void);
+/* Whether changes fail because the daemon is stopping. */
+bool registry_is_stopping(void);
 
 /* The copy's state, only for the code that maintains or reports it; the lint has the list. All other code passes its
  * reads to registry_certainty(). */

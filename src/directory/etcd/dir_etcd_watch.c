@@ -14,6 +14,7 @@
 #include "dir_etcd_scan.h"
 #include "log.h"
 #include "record_codec.h"
+#include "registry.h"
 
 #define PAGE_ATTEMPTS 4 /* so that one late answer does not void a long list */
 #define SILENCE_MS 6000
@@ -129,9 +130,11 @@ static bool is_request(struct bytes key)
 	       bytes_starts(key, BYTES_LIT("alive/")) || bytes_starts(key, BYTES_LIT("told/"));
 }
 
+/* The registry stops before this thread does. A change that arrives in between is read again after the next start. */
 static void fail_copy(struct dir_etcd *e, const struct fault *why)
 {
-	log_event(LOG_ERROR, "directory.copy.failed", LOG_FAULT(why));
+	if (!registry_is_stopping())
+		log_event(LOG_ERROR, "directory.copy.failed", LOG_FAULT(why));
 	e->has_failed = true;
 }
 

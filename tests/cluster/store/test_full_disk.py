@@ -26,9 +26,10 @@ def says_that_it_is_full(s):
 
 @pytest.mark.parametrize("what", ["octets", "inodes"])
 def test_deleting_brings_room_back_on_a_full_disk(small_disk, what):
-    """What was expunged would be kept for a week. With two members, both disks are full."""
+    """What was expunged would be kept for a week. With two members, both disks are full.
+    The clients are at the first member, which would hand over if the other one got its room back first."""
     disks = [small_disk("32m") for _ in range(2)] if what == "octets" else [small_disk("200m,nr_inodes=45")]
-    with Server(len(disks), disks) as s:
+    with Server(len(disks), disks, failover_if_unserved="no") as s:
         s.m.expect_event("driver.follow.refused")  # the replica may get its room back a moment after the master
         count = use_up(s, LARGE, 900)
         # Packing needs space for a moment, so the first refusal may not last.

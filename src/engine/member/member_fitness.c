@@ -37,6 +37,8 @@ struct member_fitness {
 	size_t successor;
 	uint64_t relief_until_ms; /* 0: no hand-over is under way */
 	enum yield_reason reason;
+	bool awaits_directory, is_testing_directory; /* see test_directory() */
+	uint64_t tested_epoch;
 	uint64_t hand_overs; /* because of slowness */
 
 	/* For other threads. */
@@ -163,6 +165,33 @@ static void give_avoidance(struct writer *w, const void *avoidance)
 	                                       .avoidance = *(const struct replica_avoidance *)avoidance });
 }
 
+static void directory_tested(void *arg, enum mupdate_outcome outcome, struct bytes text)
+{
+	struct local_member *m = arg;
+	struct member_fitness *f = m->fitness;
+
+	if (m->is_closed)
+		return;
+	f->is_testing_directory = false;
+	log_event(LOG_INFO, "driver.reign.answered", LOG_U64("epoch", f->tested_epoch), LOG_BYTES("text", text));
+	if (outcome != MUPDATE_OUTCOME_OK || !f->awaits_directory || clock_mono_ms() >= f->relief_until_ms)
+		return;
+	f->awaits_directory = false;
+	member_term_promote(m, f->successor);
+}
+
+/* A master accepts no write from its request for a hand-over until the answer. While it still has room, it therefore
+ * first proves that the directory can record a term. */
+static void test_directory(struct local_member *m)
+{
+	struct member_fitness *f = m->fitness;
+
+	if (!f->awaits_directory || f->is_testing_directory || f->relief_until_ms == 0)
+		return;
+	f->tested_epoch = replica_epoch(m->writers[0]->core);
+	f->is_testing_directory = member_term_renew(m, directory_tested);
+}
+
 static void note_relief(struct member_fitness *f, const struct fitness_advice *advice)
 {
 	const struct fitness_member *own = &f->state.members[f->state.self];
@@ -170,6 +199,7 @@ static void note_relief(struct member_fitness *f, const struct fitness_advice *a
 	f->successor = (size_t)advice->successor;
 	f->reason = advice->reason;
 	f->relief_until_ms = f->facts.now_ms + RELIEF_MS;
+	f->awaits_directory = f->reason == YIELD_NO_ROOM && own->report.room > 0;
 	if (f->reason == YIELD_NO_ROOM) {
 		log_event(LOG_WARNING, "driver.handover.no_room", LOG_STR("member", f->state.names[f->successor]),
 		          LOG_U64("bytes", own->report.room),
@@ -210,7 +240,7 @@ static void judge_fitness(struct local_member *m)
 		f->avoidance = (struct replica_avoidance){ advice.avoided, advice.slow, f->facts.copies };
 		member_tell_all(m, give_avoidance, &f->avoidance, sizeof(f->avoidance));
 	}
-	if (advice.successor >= 0)
+	if (advice.successor >= 0 && !f->awaits_directory)
 		member_term_promote(m, f->successor);
 }
 
@@ -241,8 +271,10 @@ void member_fitness_round(struct local_member *m)
 	own.knows_room = disk_space_least_room(m, &own.room);
 	fitness_note_report(&f->state, f->state.self, &own, now_ms);
 	fitness_end_round(&f->state);
-	if (f->state.count > 1 && !m->is_closed)
-		judge_fitness(m);
+	if (f->state.count == 1 || m->is_closed)
+		return;
+	judge_fitness(m);
+	test_directory(m);
 }
 
 void member_fitness_review(struct local_member *m)
@@ -258,10 +290,11 @@ void member_fitness_review(struct local_member *m)
 	if (is_master != f->facts.is_master || replica_in_sync(core) != f->facts.in_sync ||
 	    replica_present(core) != f->facts.present || (is_departing && atomic_load(&f->kept_out) != 0))
 		judge_fitness(m);
-	if (f->relief_until_ms != 0)
-		ticker_soon(m->writers[0]);
+	if (f->relief_until_ms == 0 || f->awaits_directory)
+		return;
+	ticker_soon(m->writers[0]);
 	/* A core that is handing over does not drop a lost member. */
-	if (f->relief_until_ms != 0 && (f->facts.in_sync & ~f->facts.present) == 0 &&
+	if ((f->facts.in_sync & ~f->facts.present) == 0 &&
 	    (gather_fitness_facts(m).successors >> f->successor & 1) != 0)
 		member_term_hand_over(m, f->successor);
 }

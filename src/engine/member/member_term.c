@@ -51,13 +51,13 @@ static void term_answered(void *arg, enum mupdate_outcome outcome, struct bytes 
 	count_votes(m);
 }
 
-static void ask_for_term(struct local_member *m)
+static bool send_term(struct local_member *m, const struct vote *v, mupdate_done_fn *done)
 {
-	const struct vote *v = &m->ballot.asked;
 	const struct writer *w = m->writers[0];
 	struct buffer epoch = { 0 };
 	char words[REPLICA_MEMBERS_MAX * (REPLICA_NAME_MAX + 1)];
 	struct bytes args[4];
+	bool is_sent;
 
 	buffer_add_u64(&epoch, v->epoch);
 	member_names(w, v->in_sync, words, sizeof(words));
@@ -68,8 +68,26 @@ static void ask_for_term(struct local_member *m)
 	if (!m->is_held)
 		log_event(LOG_INFO, "driver.reign.asked", LOG_U64("epoch", v->epoch), LOG_BYTES("master", args[2]),
 		          LOG_STR("in_sync", words));
-	m->is_answer_lost = !mupdate_client_send(m->directory, "XREIGN", args, 4, NULL, term_answered, m);
+	is_sent = mupdate_client_send(m->directory, "XREIGN", args, 4, NULL, done, m);
 	buffer_fini(&epoch);
+	return is_sent;
+}
+
+static void ask_for_term(struct local_member *m)
+{
+	m->is_answer_lost = !send_term(m, &m->ballot.asked, term_answered);
+}
+
+bool member_term_renew(struct local_member *m, mupdate_done_fn *done)
+{
+	const struct writer *w = m->writers[0];
+	const struct vote same = { .epoch = replica_epoch(w->core),
+		                   .master = w->self,
+		                   .in_sync = replica_in_sync(w->core) };
+
+	if (replica_role(w->core) != REPLICA_MASTER || !member_has_joined(m) || m->ballot.voters != 0)
+		return false;
+	return send_term(m, &same, done);
 }
 
 static void round_trip_done(void *arg, enum mupdate_outcome outcome, struct bytes text)

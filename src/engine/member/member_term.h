@@ -3,6 +3,7 @@
 #ifndef ROOST_MEMBER_MEMBER_TERM_H
 #define ROOST_MEMBER_MEMBER_TERM_H
 
+#include "mupdate_client.h"
 #include "writer.h"
 
 /* W's core asks for the term that ACTION (ACTION_ASK) describes, and will hear an answer. On W's loop. */
@@ -13,6 +14,9 @@ void member_term_told(struct local_member *m, uint64_t epoch, struct bytes maste
 void member_term_roll_call(struct local_member *m, uint64_t epoch, struct bytes master, struct bytes in_sync);
 /* The member has joined the directory, or has lost it. */
 void member_term_directory(struct local_member *m, bool is_up);
+/* Ask for a new term with the same master and in-sync set. Writes continue meanwhile. DONE gets M and the answer.
+ * False: nothing was sent. */
+bool member_term_renew(struct local_member *m, mupdate_done_fn *done);
 void member_term_hand_over(struct local_member *m, size_t peer);
 /* The same, as soon as the owner is ready (prepare_hand_over). */
 void member_term_promote(struct local_member *m, size_t peer);

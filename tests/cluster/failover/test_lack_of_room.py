@@ -10,7 +10,7 @@ from full_disk import leave
 from promise_clients import deliver, text_of
 from promise_cluster import until_empty
 from roost import reload
-from served_site import moves, partner_of, read, site, timed, traffic
+from served_site import moves, partner_of, read, receive, site, timed, traffic
 
 pytestmark = pytest.mark.skipif(not schedule.IS_ACTIVE, reason="these tests span minutes")
 
@@ -125,3 +125,18 @@ def test_an_operator_can_turn_it_off(small_site):
     fill(cluster.master("backenda"), 0)
     time.sleep(30)
     assert moves(cluster) == 0
+
+
+@pytest.mark.parametrize("fault", ["broken,mupdate:*/*,ENOSPC", "blocked,mupdate:*/*"])
+def test_mail_flows_while_the_directory_cannot_record_the_hand_over(small_site, fault):
+    cluster, fill = small_site()
+    master, frontend = cluster.master("backenda"), cluster.frontends[0]
+    with schedule.faults(fault) as window:
+        fill(master, NEARLY_FULL)
+        for _ in range(30):
+            is_served, seconds = timed(receive, frontend, "ann")
+            assert is_served and seconds < 1
+            time.sleep(1)
+    assert window.fired and "driver.handover.no_room" in master.text() and master.text().count("driver.reign.asked") < 40
+    until_empty(lambda: moves(cluster) != 1, "the role moves at the next attempt", 70)
+    assert len(read(frontend, "ann")) == 30

@@ -25,6 +25,7 @@ pytestmark = pytest.mark.skipif(not schedule.IS_ACTIVE, reason="the services wor
 FIRST, SECOND = "192.0.2.2", "192.0.2.3"
 SERVICE_ADDRESS = "203.0.113.40"
 MUPDATE_PORT = 3905
+HOLDER_PATIENCE_ROUNDS = 3  # as in address_watch.c
 
 
 @pytest.fixture
@@ -321,18 +322,27 @@ def shut_down(machine):
     return printed
 
 
+def await_rounds(machine, count):
+    """Each round of the watcher ends by writing the priority, if that file is missing."""
+    priority = machine.run / "roost-address/priority"
+    for _ in range(count):
+        priority.unlink(missing_ok=True)
+        wait_for(priority.exists, "the watcher ends a round")
+
+
 @contextlib.contextmanager
 def watching(machine):
+    """The watcher runs a complete round before the block, and one after it."""
     with machine.service("setup", "watch-address"):
-        time.sleep(3)
+        await_rounds(machine, 1)
         yield
-        time.sleep(3)
+        await_rounds(machine, 2)
 
 
 def keeps_address_when_cut_off(machine):
     add_address(SERVICE_ADDRESS)  # this replaces the hosts' network
     with watching(machine):
-        pass
+        await_rounds(machine, HOLDER_PATIENCE_ROUNDS)
     add_address("192.0.2.1")
     return int((machine.run / "roost-address/priority").read_text()) > 0
 
@@ -350,17 +360,18 @@ def test_a_reboot_lends_the_right_to_the_address_and_never_both_hosts_have_it(pa
         shut_down(first)
     assert winners(pair) == [second]
     with first.service("host", "serve"), watching(second):
-        wait_for(lambda: "reboot" not in pair.registry.get("host/1"), "the host is back", 60)
-    assert winners(pair) == [first]
+        wait_for(lambda: not (first.etc / ".setup/address-right-given").exists(), "the host has reclaimed its right", 60)
+    assert "reboot" not in pair.registry.get("host/1") and winners(pair) == [first]
 
 
 def test_a_forged_or_repeated_notice_gives_no_right(pair):
     shut_down(pair.first)
     genuine = pair.registry.get("host/1")
-    time.sleep(2)
+    wait_for(lambda: int(time.time()) > genuine["reboot"], "the notice is older than the watcher will be")
     with watching(pair.second):
-        time.sleep(3)
-        pair.registry.put("host/1", genuine | {"reboot": int(time.time())})
+        forged = genuine | {"reboot": int(time.time())}
+        pair.registry.put("host/1", forged)
+        wait_for(lambda: status(pair.m.frontends[0])["site_hosts"]["hosts"][0]["reboot"] == forged["reboot"], "the frontend has the forged notice")
     assert not keeps_address_when_cut_off(pair.second)
 
 

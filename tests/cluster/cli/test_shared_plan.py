@@ -364,6 +364,16 @@ def test_a_reboot_lends_the_right_to_the_address_and_never_both_hosts_have_it(pa
     assert "reboot" not in pair.registry.get("host/1") and winners(pair) == [first]
 
 
+def test_a_host_reclaims_its_right_only_after_its_partner_has_seen_the_return(pair):
+    with watching(pair.second):
+        shut_down(pair.first)
+    pair.second_port.body = pair.second_port.body()  # its frontend has lost the directory, and keeps the notice
+    with pair.first.service("host", "serve"):
+        wait_for(lambda: "reboot" not in pair.registry.get("host/1"), "the host is back", 60)
+        wait_for_repair(pair, None)  # that round has ended
+    assert winners(pair) == [pair.second]
+
+
 def test_a_forged_or_repeated_notice_gives_no_right(pair):
     shut_down(pair.first)
     genuine = pair.registry.get("host/1")

@@ -94,6 +94,23 @@ def test_a_broken_link_of_the_busy_frontend_moves_nothing(fault):
             assert_role_stays(cluster, 20)
 
 
+def test_nobody_abstains_for_a_frontend_whose_link_has_just_failed():
+    """Its old connections can remain stalled while its probes pass again, and the deferrals simulate that. No request waits during the
+    fault, because its late answer would excuse the master as overloaded."""
+    def failing_probes():
+        return [service for service in ("imap", "lmtp") if row(busy, service).get("probe_fails")]
+
+    with site(frontends=3) as cluster:
+        busy = cluster.frontends[0]
+        with schedule.faults(f"mute,frontend:frontend1,backend:{cluster.master('backenda').name}"):
+            until_empty(lambda: row(busy, "imap")["why"] in ("", "no answer"), "a probe times out", 120)
+        until_empty(failing_probes, "the probes pass", 30)
+        defer_large_mail(cluster)
+        with traffic([busy], requests=[receive_large], pause=1):
+            assert_role_stays(cluster, 15)
+            until_empty(lambda: moves(cluster) != 1, "the role moves when the link has worked for 30 s", 60)
+
+
 @pytest.mark.parametrize("fault", ["slow,backend:*/loop*,1500", *(pytest.param(f"disk,backend:*/*,{ms}", marks=pytest.mark.slow) for ms in (3000, 9000))])
 def test_overload_everywhere_moves_nothing(fault):
     with site(frontends=3) as cluster:

@@ -1,8 +1,9 @@
-"""Many concurrent deliveries share a frontend's links to a backend."""
+"""Many concurrent deliveries share a frontend's links to a backend, and the daemons' loops."""
 import signal
 
 import pytest
 
+import schedule
 from imap_commands import ok
 from local import Lmtp
 from roost import Murder, metric, send_signal
@@ -57,3 +58,31 @@ def test_deliveries_wait_for_the_links_that_a_full_backend_has_accepted(start):
     deliver_waves(m, 40)
     assert "net.listener.full" in m.first.text()
     assert metric(m.frontends[0], "roost_frontend_resent_total") == 0
+
+
+@pytest.mark.skipif(not schedule.IS_ACTIVE, reason="the number of commands in a slice depends on the machine")
+@pytest.mark.parametrize("at", ["backend", "frontend"])
+def test_a_flood_for_one_recipient_has_one_place_in_the_queue(start, at):
+    """Bob's session has the most commands, so it would finish last if all sessions had equal turns. Its message is also for fred, whose INBOX
+    shows the order."""
+    def begin(*recipients):
+        c = Lmtp(f"127.0.0.1:{daemon.lmtp}")
+        for line in "MAIL FROM:<ann@example.org>", *(f"RCPT TO:<{recipient}>" for recipient in recipients):
+            c.say(line)
+            c.expect(2)
+        return c
+
+    m = start()
+    m.create_user("bob")
+    daemon = m.first if at == "backend" else m.frontends[0]
+    sessions = [*((begin(f"fred+{n}"), "flood", 10_000) for n in range(8)), (begin("fred", "bob"), "bob", 14_000)]
+    send_signal(daemon.process.pid, signal.SIGSTOP)
+    for c, subject, commands in sessions:
+        c.say("NOOP\r\n" * commands + f"DATA\r\nSubject: {subject}\r\n\r\ntext\r\n.")
+    send_signal(daemon.process.pid, signal.SIGCONT)
+    for c, _, commands in sessions:
+        assert [c.reply()[0] for _ in range(commands + 2)][-2:] == [354, 250]
+        c.close()
+    fred = m.raw(m.frontends[0].imap).login("fred")
+    ok(fred.cmd("EXAMINE INBOX"))
+    assert ok(fred.cmd("SEARCH SUBJECT bob")) == ["* SEARCH 1"]

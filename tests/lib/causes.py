@@ -6,6 +6,7 @@ import secrets
 import threading
 from pathlib import Path
 
+import dav
 from promise_clients import Temporary, Web, deliver, imap, literal, managesieve, pop3
 from roost import PASSWORD, ROOT
 from served_site import NUMBERS, USERS
@@ -57,6 +58,26 @@ def upload_script(front, user):
 def download(front, user):
     with Web(front.http, user, PASSWORD) as client:
         client.results(("Email/get", {"ids": None, "properties": ["bodyValues"], "fetchAllBodyValues": True}))
+
+
+def ask_address_books(front, user, method, path, *content):
+    with Web(front.http, user, PASSWORD) as client:
+        return client.http(method, f"/dav/addressbooks/user/{user}/{path}", *content).status
+
+
+def put_card(front, user, name=None, note=None):
+    """By default the card is new and large."""
+    card = dav.card(note=note or secrets.token_hex(200_000))
+    assert ask_address_books(front, user, "PUT", f"Default/{name or next(NUMBERS)}.vcf", card, {"Content-Type": dav.VCARD}) == 201
+
+
+def get_card(front, user):
+    assert ask_address_books(front, user, "GET", "Default/own.vcf") == 200
+
+
+def create_address_book(front, user):
+    body = dav.document("D:mkcol", "<D:set><D:prop><D:resourcetype><D:collection/><A:addressbook/></D:resourcetype></D:prop></D:set>")
+    assert ask_address_books(front, user, "MKCOL", f"book{next(NUMBERS)}/", body, {"Content-Type": dav.XML}) == 201
 
 
 class Errors:

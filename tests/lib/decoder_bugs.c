@@ -51,11 +51,16 @@ size_t iconv(void *converter, char **from, size_t *from_size, char **to, size_t 
 	return next(converter, from, from_size, to, to_size);
 }
 
+static bool triggers_at_end(const char *text, size_t size, const char *word)
+{
+	const size_t length = strlen(word);
+
+	return size >= length && triggers(text + size - length, length, word);
+}
+
 void *memcpy(void *to, const void *from, size_t size)
 {
-	const size_t length = strlen("BadName");
-
-	if (size >= length && triggers((const char *)from + size - length, length, "BadName"))
+	if (triggers_at_end(from, size, "BadName") || triggers_at_end(from, size, "BadLine\r"))
 		abort();
 	return memmove(to, from, size);
 }

@@ -12,10 +12,11 @@ import time
 import pytest
 
 import damage
+import dav
 import schedule
 import served_site
-from causes import (SCOPES, Errors, append_much, archive_keys, archive_mail, create_folder, download, fetch, receive_much, retrieve, upload_blob,
-                    upload_script)
+from causes import (SCOPES, Errors, append_much, archive_keys, archive_mail, create_address_book, create_folder, download, fetch, get_card,
+                    put_card, receive_much, retrieve, upload_blob, upload_script)
 from full_disk import leave
 from ldap_peer import LdapPeer, done, silent_server
 from promise_clients import Temporary, connected, deliver, imap, literal, managesieve, pop3, text_of
@@ -25,6 +26,7 @@ from s3 import S3Server
 from served_site import NUMBERS, USERS, moves, partner_of, read, receive, timed
 
 pytestmark = pytest.mark.skipif(not schedule.IS_ACTIVE, reason="only the scheduler injects these faults")
+needs_dav = pytest.mark.skipif(not dav.has_libical(), reason="needs a build with libical")
 
 # A role that can move does so within 15 s.
 WATCH_S = 25
@@ -61,7 +63,7 @@ def failures(cluster):
     return sum(row["failed"] for row in cluster.front.page()["outcomes"])
 
 
-@pytest.mark.parametrize("request_", [receive_much, append_much, upload_script, upload_blob])
+@pytest.mark.parametrize("request_", [receive_much, append_much, upload_script, upload_blob, pytest.param(put_card, marks=needs_dav)])
 def test_a_full_disk(request_, small_disk):
     """The master does not hand over first."""
     disks = [small_disk("80m") for _ in range(2)]
@@ -98,6 +100,16 @@ def test_damage_that_cannot_be_repaired(request_):
         for user, member in itertools.product(USERS, cluster.members):
             damage.spoil(member, f"text of {user}".encode())
         watch(cluster, "damaged", request_)
+
+
+@needs_dav
+def test_damage_that_dav_clients_meet():
+    with site(verify_rate=0) as cluster:
+        for user in USERS:
+            put_card(cluster.front, user, "own", f"{secrets.token_hex(2000)} note of {user}")
+        for user, member in itertools.product(USERS, cluster.members):
+            damage.spoil(member, f"note of {user}".encode())
+        watch(cluster, "damaged", get_card)
 
 
 @pytest.mark.parametrize("request_", [fetch, retrieve, download])
@@ -162,9 +174,10 @@ def test_lines_of_users_that_look_like_reports(is_archived, tmp_path):
         assert failures(cluster) == 0
 
 
-def test_a_directory_that_cannot_write():
+@pytest.mark.parametrize("request_", [create_folder, pytest.param(create_address_book, marks=needs_dav)])
+def test_a_directory_that_cannot_write(request_):
     with site() as cluster, schedule.faults("broken,mupdate:*/*,ENOSPC"):
-        watch(cluster, "directory", create_folder)
+        watch(cluster, "directory", request_)
 
 
 def test_an_outage_of_ldap():
@@ -279,6 +292,19 @@ def test_commands_that_have_crashed_the_server(decoder_bugs):
                 search_fatally(cluster.front, user)
             await_recovery(cluster)
         watch(cluster, "suspect", search_fatally)
+
+
+def test_pop3_commands_that_have_crashed_the_server(decoder_bugs):
+    """POP3 copies a line without its LF, and only that copy ends with the fatal word."""
+    with site() as cluster:
+        for user in USERS:
+            with imap(cluster.front, user, PASSWORD) as session:
+                session.must("APPEND INBOX " + literal("Subject: fatal\r\n\r\nBadLine\r\ntext\r\n"))
+        for user in USERS * 2:
+            with pytest.raises(Temporary):
+                retrieve(cluster.front, user)
+            await_recovery(cluster)
+        watch(cluster, "suspect", retrieve)
 
 
 def test_users_who_have_moved_without_the_frontends_knowledge():

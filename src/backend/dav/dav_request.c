@@ -150,11 +150,17 @@ static bool fail_with_fault(struct dav_request *r, const struct fault *why)
 	return dav_fail(r, 500, NULL, "the store has a problem");
 }
 
+/* Such an error counts against the master unless it names another cause. */
+static bool is_error_of_server(const struct mail_error *e)
+{
+	if (e->code == MAIL_FAULT)
+		return e->why.kind != FAULT_CLIENT && e->why.kind != FAULT_LIMIT;
+	return e->code == MAIL_UNAVAILABLE || e->code == MAIL_STORE_FAILED;
+}
+
 bool dav_fail_with(struct dav_request *r, const struct mail_error *e)
 {
-	const bool is_transient = e->code == MAIL_FAULT && e->why.kind == FAULT_TRANSIENT;
-
-	if (is_transient || mail_error_cause(e) != CAUSE_UNNAMED)
+	if (is_error_of_server(e) || mail_error_cause(e) != CAUSE_UNNAMED)
 		call_note_cause(r->call, mail_error_cause(e));
 	switch (e->code) {
 	case MAIL_NOT_MASTER:

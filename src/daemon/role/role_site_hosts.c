@@ -62,7 +62,7 @@ static void planned_roles_json(const json_t *host, struct buffer *to)
 	buffer_add_u8(to, ']');
 }
 
-/* A notice from a clock that is ahead must not count as recent for longer than any other. */
+/* A notice from a clock that is far ahead must not count as recent. */
 static void reboot_notice_json(const json_t *report, struct buffer *to)
 {
 	const uint64_t since = json_get_number(report, "reboot"), now = (uint64_t)clock_wall_s();

@@ -266,6 +266,9 @@ void health_find_host_states(struct health *h)
 {
 	HEALTH_EACH (host, h->hosts, h->host_count) {
 		find_host_life(h, host);
+		/* The age of a notice depends on the host's clock, and this time does not. */
+		if (host->life == HEALTH_DOWN && host->lost_s >= HEALTH_MAX_REBOOT_S)
+			host->is_rebooting = false;
 		host->state = state_of_host(host);
 		host->is_absent = host->state == HEALTH_HOST_DOWN || host->state == HEALTH_HOST_MAINTENANCE ||
 		                  (host->state == HEALTH_HOST_INVITED && host->life != HEALTH_UP);

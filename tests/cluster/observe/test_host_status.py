@@ -4,6 +4,9 @@ import json
 import shutil
 import time
 
+import pytest
+
+import schedule
 from api import Api, basic
 from host_records import keep_backups_on, planned, write_joined, write_plan, write_reports
 from roost import PASSWORD, Murder, http, kill_together, metrics_of, reload, wait_for
@@ -106,6 +109,17 @@ def test_a_reboot_is_a_maintenance_for_ten_minutes():
         for age_s, kind in (0, "host_maintenance"), (601, "host_down"), (540, "host_maintenance"), (-3600, "host_down"):
             write_reports(m, hosts[1:], 1, reboot=int(time.time()) - age_s)
             assert ("is rebooting" in wait_problems(m.frontends[0], kind)) == (kind == "host_maintenance")
+
+
+@pytest.mark.skipif(not schedule.IS_ACTIVE, reason="this test spans ten minutes")
+def test_a_clock_that_is_ahead_does_not_prolong_a_reboot():
+    with two_hosts() as m:
+        hosts = [planned(1), planned(2)]
+        write_joined(m, hosts)
+        write_reports(m, hosts[1:], 1, reboot=int(time.time()) + 500)
+        kill_together(m.members["backenda2"], m.frontends[1])
+        wait_problems(m.frontends[0], "host_maintenance")
+        wait_for(lambda: states(m) == ["up", "down"], "the host counts as lost", 660, pause=30)
 
 
 def test_the_reboot_of_the_only_directory_advises_no_command_that_needs_it():

@@ -1,5 +1,4 @@
 """The status names the keys on which daemons must agree and do not, and frontends that disagree about users bounce nothing."""
-import contextlib
 import json
 import re
 from pathlib import Path
@@ -97,6 +96,15 @@ def domain_answer(front, domain):
     return look_up(front.values["socketmap_listen"], "domains", domain).split()[0]
 
 
+@pytest.fixture(name="ldap")
+def ldap_keys():
+    if not HAS_SLAPD:
+        pytest.skip("slapd is not installed")
+    slapd = Slapd(entries=[person("lena", mail="lena.berg@example.org"), person("otto")])
+    yield {"account_source": "ldap", "ldap_uri": slapd.url, "ldap_base": "dc=example"}
+    slapd.stop()
+
+
 @pytest.fixture(name="m")
 def cluster():
     with Murder(limits=NAMES, loops=1) as m:
@@ -106,15 +114,10 @@ def cluster():
         yield m
 
 
-@pytest.mark.skipif(not HAS_SLAPD, reason="slapd is not installed")
 @pytest.mark.older_layout("without_login_process")
 @pytest.mark.parametrize("layout", ["with_login_process", "without_login_process"])
-def test_a_frontend_without_ldap_bounces_nothing(layout):
-    slapd = Slapd(entries=[person("lena", mail="lena.berg@example.org")])
-    ldap = {"account_source": "ldap", "ldap_uri": slapd.url, "ldap_base": "dc=example"}
-    with contextlib.ExitStack() as undo:
-        undo.callback(slapd.stop)
-        m = undo.enter_context(Murder(limits=NAMES, loops=1))
+def test_a_frontend_without_ldap_bounces_nothing(layout, ldap):
+    with Murder(limits=NAMES, loops=1) as m:
         old = add_mx(m, **ldap)
         m.create_user("fred")
         wait_for_answers([old], "lena.berg@example.org", DELIVERED)
@@ -191,16 +194,11 @@ def add_released_frontend(m, keys):
 
 
 @pytest.mark.real_time
-@pytest.mark.skipif(not HAS_SLAPD, reason="slapd is not installed")
 @pytest.mark.older_layout("without_login_process")
 @pytest.mark.parametrize("layout", ["with_login_process", "without_login_process"])
-def test_a_frontend_without_ldap_bounces_nothing_beside_a_released_one(layout):
+def test_a_frontend_without_ldap_bounces_nothing_beside_a_released_one(layout, ldap):
     """The released one publishes no settings, so the first account from LDAP is the only sign of its source."""
-    slapd = Slapd(entries=[person("lena", mail="lena.berg@example.org"), person("otto")])
-    ldap = {"account_source": "ldap", "ldap_uri": slapd.url, "ldap_base": "dc=example"}
-    with contextlib.ExitStack() as undo:
-        undo.callback(slapd.stop)
-        m = undo.enter_context(Murder(limits=NAMES, loops=1))
+    with Murder(limits=NAMES, loops=1) as m:
         old = add_released_frontend(m, {**NAMES, "loops": 1, **ldap})
         early = add_mx(m)
         m.create_user("fred")
@@ -230,14 +228,9 @@ def upgrade(front):
 
 @pytest.mark.real_time
 @pytest.mark.older_layout
-@pytest.mark.skipif(not HAS_SLAPD, reason="slapd is not installed")
-def test_a_host_that_joins_beside_a_released_frontend_bounces_nothing():
+def test_a_host_that_joins_beside_a_released_frontend_bounces_nothing(ldap):
     """Nobody has used LDAP yet. A host that was only upgraded has its own edits, and answers as before."""
-    slapd = Slapd(entries=[person("lena", mail="lena.berg@example.org")])
-    ldap = {"account_source": "ldap", "ldap_uri": slapd.url, "ldap_base": "dc=example"}
-    with contextlib.ExitStack() as undo:
-        undo.callback(slapd.stop)
-        m = undo.enter_context(Murder(limits=NAMES, loops=1))
+    with Murder(limits=NAMES, loops=1) as m:
         old = add_released_frontend(m, {**NAMES, "loops": 1, **ldap})
         upgraded = add_released_frontend(m, {**NAMES, "loops": 1})
         host_records.write_joined(m, [host_records.planned(number) for number in (1, 2, 3)])
@@ -252,13 +245,8 @@ def test_a_host_that_joins_beside_a_released_frontend_bounces_nothing():
 
 @pytest.mark.real_time
 @pytest.mark.older_layout
-@pytest.mark.skipif(not HAS_SLAPD, reason="slapd is not installed")
-def test_the_first_mail_for_ldap_does_not_bounce_beside_a_released_frontend():
-    slapd = Slapd(entries=[person("lena", mail="lena.berg@example.org")])
-    ldap = {"account_source": "ldap", "ldap_uri": slapd.url, "ldap_base": "dc=example"}
-    with contextlib.ExitStack() as undo:
-        undo.callback(slapd.stop)
-        m = undo.enter_context(Murder(limits=NAMES, loops=1))
+def test_the_first_mail_for_ldap_does_not_bounce_beside_a_released_frontend(ldap):
+    with Murder(limits=NAMES, loops=1) as m:
         old = add_released_frontend(m, {**NAMES, "loops": 1, **ldap})
         upgraded = add_released_frontend(m, {**NAMES, "loops": 1})
         upgrade(upgraded)

@@ -122,6 +122,17 @@ def test_one_of_three_reboots(site):
     reboot_while_users_work(site, first, second)
 
 
+def test_the_status_reports_that_the_last_of_three_has_no_address(site):
+    first, *others = site.hosts
+    for host in others:
+        shut_down(host)
+    wait_for(lambda: "service_address_unheld" in problems(first), "the status has the problem", 60, pause=1)
+    assert "Users are not served." in first.fails("roost status --check") and not holders(site)
+    for host in others:
+        host.boot()
+    await_service(site)
+
+
 def test_a_reboot_does_not_end_the_operators_maintenance(site):
     second = site.hosts["second"]
     site.sh("roost host maintenance second.example.org")

@@ -122,6 +122,8 @@ void health_judge(json_t *facts, struct health *h)
 		judge_buckets(h);
 		judge_missing_accounts(h);
 		judge_frontends(h);
+		judge_service_address(h);
+		judge_queue_disks(h);
 		judge_mail_paths(h);
 		judge_queues(h);
 		judge_site(h);

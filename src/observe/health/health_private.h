@@ -84,7 +84,10 @@ void judge_registry(struct health *h, struct health_daemon *d);
 const char *judge_account_upgrade(struct health *h);
 void judge_frontends(struct health *h);
 void judge_outcomes(struct health *h);
+/* A full disk also fails the probes, so this precedes judge_mail_paths(). */
+void judge_queue_disks(struct health *h);
 void judge_queues(struct health *h);
+void judge_service_address(struct health *h);
 void judge_mail_paths(struct health *h);
 /* PATH is the "mail_path" of the frontend F. */
 void judge_host_certificates(struct health *h, struct health_daemon *f, const json_t *path);

@@ -6,7 +6,7 @@
 
 #define POSTFIX_ADVICE \
 	"Run `postfix check` there, and read `journalctl -u 'postfix*' -u rspamd`. After an upgrade of Debian, run `roost setup`."
-/* Where a probe fails at one of these, mail may be rejected rather than deferred. */
+/* Where a probe fails at one of these, mail may be rejected rather than deferred, unless the queue is full. */
 #define REJECTING_STAGES "incoming outgoing signing delivery"
 
 static const struct path_effect {
@@ -111,8 +111,9 @@ static void blame_stage(struct health *h, struct health_daemon *f, const json_t 
 {
 	const struct path_effect *e = effect_of_part(part);
 	const char *server = json_get_text(part, "server");
+	const bool is_disk_full = health_find(h, PROBLEM_queue_disk_full, health_name(h, f)) != NULL;
 
-	if (bytes_has_word(BYTES_LIT(REJECTING_STAGES), bytes_of(e->part)))
+	if (!is_disk_full && bytes_has_word(BYTES_LIT(REJECTING_STAGES), bytes_of(e->part)))
 		h->effects |= MAIL_UNKNOWN;
 	health_raise(&f->severity, e->severity);
 	health_add(h, (struct health_finding){ e->severity, PROBLEM_mail_path_broken,

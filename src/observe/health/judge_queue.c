@@ -14,19 +14,35 @@ static const char *queued_messages(struct health *h, long long count)
 	return health_say(h, "%lld message%s", count, count == 1 ? "" : "s");
 }
 
-static void judge_queue_disk(struct health *h, struct health_daemon *d, const json_t *queue)
+/* Returns whether it is full. */
+static bool judge_queue_disk(struct health *h, struct health_daemon *d, const json_t *queue)
 {
 	const int64_t available = health_number(queue, "disk_free"), needed = health_number(queue, "disk_needed");
 	const bool is_full = available < needed || available == 0;
 
 	if (json_object_get(queue, "disk_free") == NULL || (!is_full && available >= needed * LOW_DISK_FACTOR))
-		return;
+		return false;
 	health_blame(h, d, is_full ? HEALTH_CRITICAL : HEALTH_WARNING,
 	             is_full ? PROBLEM_queue_disk_full : PROBLEM_queue_disk_low,
 	             health_say(h, "the disk of the mail queue at %s has %s free, %s", health_name(h, d),
 	                        health_size_text(h, available),
 	                        is_full ? "so Postfix asks senders to try again later" : "and is nearly full"),
 	             "Make room on the disk of /var/spool/postfix, without removing files in that directory.");
+	return is_full;
+}
+
+void judge_queue_disks(struct health *h)
+{
+	bool has_full = false, has_other = false;
+
+	HEALTH_EACH (d, h->frontends, h->frontend_count) {
+		if (judge_queue_disk(h, d, json_object_get(d->page, "queue")))
+			has_full = true;
+		else if (d->life != HEALTH_DOWN)
+			has_other = true;
+	}
+	if (has_full && !has_other)
+		h->effects |= USERS_SOME;
 }
 
 static void judge_queued_mail(struct health *h, struct health_daemon *d, const json_t *queue)
@@ -173,7 +189,6 @@ void judge_queues(struct health *h)
 			             health_say(h, "%s cannot read Postfix's log, so `roost trace` is incomplete: %s",
 			                        health_name(h, d), json_get_text(queue, "log_error")),
 			             "Check that `journalctl --facility mail` works on that host.");
-		judge_queue_disk(h, d, queue);
 		judge_queued_mail(h, d, queue);
 		judge_queue_copies(h, d, queue);
 	}

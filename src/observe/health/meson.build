@@ -22,6 +22,7 @@ layer_sources += files(
   'judge_routes.c',
   'judge_sealing.c',
   'judge_servers.c',
+  'judge_service_address.c',
   'judge_settings.c',
   'judge_site.c',
   'judge_site_hosts.c',

@@ -165,6 +165,8 @@ def test_the_holder_of_the_service_address_is_named():
         for front in m.frontends:
             reload(front, service_address="192.0.2.40")
         assert "The service address 192.0.2.40 is on no host\n" in m.roost("status") and m.json("status")["service_address_on"] == []
+        assert "Users are not served." in m.roost("status", "--check", check=False)
+        wait_problems(m.frontends[0], "service_address_unheld")
         reload(m.frontends[1], service_address="127.0.0.1")
         assert "The service address 127.0.0.1 is on host2.example.org\n" in m.roost("status")
         assert m.json("status")["service_address_on"] == ["host2.example.org"]

@@ -73,6 +73,8 @@
 #define SETS(name, values) SAYS(name, SETTINGS("new", 99, values))
 #define NO_FORWARDS SETS("a1", "'user_forwarding':'no'")
 #define DEFERS SETS("f1", ""), SAYS("f1", "'settings':{'defers':{'frontend':'f2','key':'account_source'}}")
+#define ADDRESS_HELD(name, held) SAYS(name, "'service_address':{'address':'192.0.2.40','held':" #held "}")
+#define FULL_QUEUE(name) SAYS(name, "'queue':{'disk_free':0,'disk_needed':9}")
 #define LARGE_MTA(limit) SAYS("f1", "'mail_path':{'state':'passed','size_mismatch':{'mta':" #limit ",'roost':2000}}")
 
 static const char *const well[] = {
@@ -103,6 +105,20 @@ static const struct row {
 	  { PAIR("", ""), PLAN_HAS("'service_address':'192.0.2.40'"), DEAD("f2") },
 	  "w frontend_down f2;",
 	  "Users are served, and no mail is lost." },
+	{ "no host has the service address",
+	  { ADDRESS_HELD("f1", false), DEAD("f2") },
+	  "c service_address_unheld 192.0.2.40;w frontend_down f2;",
+	  "Users are not served." },
+	{ "one host has the service address", { ADDRESS_HELD("f1", false), ADDRESS_HELD("f2", true) }, "", "" },
+	{ "an earlier release may have the service address", { ADDRESS_HELD("f1", false) }, "", "" },
+	{ "a full queue explains a failed probe",
+	  { PATH("failed", "{'name':'incoming','state':'failed'}"), FULL_QUEUE("f1") },
+	  "c queue_disk_full f1;c mail_path_broken f1/incoming;",
+	  "Some users may be affected. Mail may be delayed, but none is lost." },
+	{ "all queues are full",
+	  { FULL_QUEUE("f1"), FULL_QUEUE("f2") },
+	  "c queue_disk_full f1;c queue_disk_full f2;",
+	  "Some users are affected." },
 	{ "the certificate of a further name has expired",
 	  { SAYS("f1", "'public_certificates':[{'name':'other','not_after':989200}]") },
 	  "w certificate_expiring other of f1;",

@@ -160,7 +160,7 @@ static void leave_site(struct setup *s)
 		return;
 	}
 	if (host_pass_on_work(s, STEP_WAIT_S, &why))
-		(void)printf("The other hosts continue without this one.\n");
+		(void)printf("This host has passed on its work.\n");
 	else
 		(void)printf("warning: this host has not passed on all its work: %s\n", why.what);
 }

@@ -59,3 +59,9 @@ PROBLEM(host_lacks_backups, AS_WARNING, NO_EFFECT,
 	"Host {} lacks a backup", "Host {} has its backups",
 	"The host has no local backup yet of one of its servers.",
 	.recovery_of = OUTAGE_HOST)
+
+PROBLEM(service_address_unheld, AS_CRITICAL, USERS_UNKNOWN,
+	"No host has the service address", "A host has the service address again",
+	"No frontend that answers is on a host with [the service address](balancers.md#which-host-holds-it), so clients "
+	"cannot connect to the public name. A host gives the address up if it reaches no majority of the hosts. Other "
+	"sites still deliver to the hosts' own names.")

@@ -1,4 +1,5 @@
 """The copies of the hosts' mail queues, with the test in the place of Postfix. tests/site/test_lost_queue.py has the real one."""
+import concurrent.futures
 import contextlib
 import json
 import shutil
@@ -139,6 +140,19 @@ def test_mail_does_not_wait_for_a_missing_directory_and_is_copied_again_afterwar
         one.stop()
         new = m.host("new", "one")
         wait_for(lambda: contents(new) == contents(one), "each accepted message had a copy", 60)
+
+
+def test_messages_do_not_wait_for_a_missing_directory_one_after_another():
+    def seconds_to_receive():
+        began = time.monotonic()
+        one.receive()
+        return time.monotonic() - began
+
+    with cluster(queue_takeover_s=300) as m, concurrent.futures.ThreadPoolExecutor(8) as pool:
+        one = m.host("one")
+        lose_directory_and_replica(m, one)
+        waits = [pool.submit(seconds_to_receive) for _ in range(8)]
+        assert max(wait.result() for wait in waits) < 21
 
 
 def test_a_failing_keeper_does_not_keep_new_mail_from_its_copy_after_the_directory_has_returned():

@@ -20,6 +20,24 @@ static bool is_store_out_of_reach(const struct copy_service *s)
 	return s->no_contact.since_ms != 0 && clock_mono_ms() >= s->no_contact.since_ms + OUTAGE_PATIENCE_MS;
 }
 
+/* With the lock held. Whether the next call on LINK has to connect to the directory first. */
+static bool needs_directory(const struct copy_service *s, const struct copy_link *link)
+{
+	if (link->call.client != NULL && link->epoch == s->epoch)
+		return false;
+	return directory_link_connection(directory_link_shared()) == 0;
+}
+
+/* With the lock held. Attempts to connect take turns and last seconds, so a second one would only wait for longer. */
+static bool is_any_link_connecting(const struct copy_service *s)
+{
+	for (const struct copy_link *link = s->links; link < s->links + COPY_LINKS; link++) {
+		if (link->is_used && link->is_connecting)
+			return true;
+	}
+	return false;
+}
+
 /* With the lock held. The keeper's link outlasts the directory, but opening LINK would wait for that in vain. The
  * keeper's next successful test ends this state, so it does not apply while the keeper's rounds fail. */
 static bool is_opening_futile(const struct copy_service *s, const struct copy_link *link)
@@ -28,9 +46,7 @@ static bool is_opening_futile(const struct copy_service *s, const struct copy_li
 		return false;
 	if (s->no_upkeep.since_ms != 0)
 		return false;
-	if (link->call.client != NULL && link->epoch == s->epoch)
-		return false;
-	return directory_link_connection(directory_link_shared()) == 0;
+	return needs_directory(s, link);
 }
 
 /* With the lock held. The first free link is preferred, so that the others stay unopened. */
@@ -50,6 +66,9 @@ static struct copy_link *borrow_copy_link(struct copy_service *s, struct fault *
 				*why = s->no_copies.why;
 				return NULL;
 			}
+			link->is_connecting = needs_directory(s, link);
+			if (link->is_connecting && is_any_link_connecting(s))
+				continue;
 			if (link->epoch != s->epoch) /* the former master's host may be silent */
 				master_call_choose_server(&link->call, config_string(s->config, "queue_copy_server"));
 			link->epoch = s->epoch;

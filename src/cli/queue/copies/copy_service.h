@@ -51,6 +51,7 @@ struct copy_link {
 	struct master_call call;
 	uint64_t epoch; /* of the server when the link was last used */
 	bool is_used;
+	bool is_connecting; /* to the directory, when it was borrowed */
 };
 
 /* A failure that may last. */

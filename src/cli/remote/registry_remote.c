@@ -88,7 +88,7 @@ static bool check_accounts_kept(struct registry_remote *r, bool *is_old_r, struc
 		*is_old_r = true;
 	return fault_set(why, FAULT_OPERATOR,
 	                 "the cluster keeps no accounts yet: the mupdate server and all backends and frontends must be "
-	                 "upgraded first; see `roost status`");
+	                 "upgraded first, or be started after a restore; see `roost status`");
 }
 
 static bool connect_registry(struct registry_remote *r, bool *is_old_r, struct fault *why)

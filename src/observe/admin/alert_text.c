@@ -256,12 +256,17 @@ struct alert_text alert_text_write(const struct alert_list *l, unsigned recipien
                                    const struct alert_takeovers *takeovers)
 {
 	struct alert_writer w = { .health = h, .text.kinds = "" };
+	bool has_only_ends;
 
 	buffer_addf(&w.text.body, "%s\n\n", problem_effect_sentence(h->effects).text);
-	for (int severity = HEALTH_CRITICAL; severity >= HEALTH_OK; severity--)
-		add_announcements(&w, l, recipient_bit, (enum health_severity)severity);
+	add_announcements(&w, l, recipient_bit, HEALTH_CRITICAL);
+	add_announcements(&w, l, recipient_bit, HEALTH_WARNING);
+	has_only_ends = w.count == 0;
+	add_announcements(&w, l, recipient_bit, HEALTH_OK);
 	if (w.count > 1)
 		w.text.subject = health_say(h, "%s (and %zu more)", w.text.subject, w.count - 1);
+	if (has_only_ends && w.count > 0 && h->severity == HEALTH_CRITICAL)
+		w.text.subject = health_say(h, "%s; the status is critical", w.text.subject);
 	add_takeovers(&w, takeovers);
 	add_other_problems(&w);
 	HEALTH_EACH (d, h->daemons, h->daemon_count) {

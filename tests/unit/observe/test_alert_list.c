@@ -233,6 +233,7 @@ static void run_rounds_with(struct alert_list *l, size_t *minute, size_t rounds,
 		            .problem_count = count,
 		            .daemons = daemons,
 		            .daemon_count = daemon_count,
+		            .severity = count > 0 ? problems[0].severity : HEALTH_OK,
 		            .hosts = no_hosts };
 
 	for (; rounds > 0; rounds--) {
@@ -261,8 +262,25 @@ static void an_end_claims_only_what_is_true(void **state)
 		run_rounds_with(&l, &minute, 5, &full, end == 1, end == 2 ? 1 : 2);
 		assert_non_null(strstr(last_body, end == 0 ? solved.text : "No longer reported: disk_low of a1"));
 		assert_null(strstr(last_body, low.text));
+		assert_null(strstr(last_subject, "the status is critical"));
 		free(l.at);
 	}
+}
+
+static void the_subject_of_an_end_does_not_hide_a_new_outage(void **state)
+{
+	struct health_problem low = { HEALTH_WARNING, "disk_low", "a1", "5 GB are free", "", false };
+	struct health_problem outage = { HEALTH_CRITICAL, "no_master", "a", "text", "", false };
+	struct alert_list l = { 0 };
+	size_t minute = 0;
+
+	(void)state;
+	run_rounds_with(&l, &minute, 6, &low, 1, 2);
+	alert_list_mark_sent(&l, 1, START_S);
+	run_rounds_with(&l, &minute, 5, &low, 0, 2);
+	run_rounds_with(&l, &minute, 1, &outage, 1, 2);
+	assert_string_equal(last_subject, "ENDED: No longer reported: disk_low of a1; the status is critical");
+	free(l.at);
 }
 
 static void a_lost_host_does_not_end_its_silence(void **state)
@@ -370,6 +388,7 @@ int main(void)
 		cmocka_unit_test(the_outage_of_a_host_is_announced_once),
 		cmocka_unit_test(the_mail_about_a_host_describes_its_own_time),
 		cmocka_unit_test(an_end_claims_only_what_is_true),
+		cmocka_unit_test(the_subject_of_an_end_does_not_hide_a_new_outage),
 		cmocka_unit_test(a_lost_host_does_not_end_its_silence),
 		cmocka_unit_test(a_replaced_warning_has_not_ended),
 		cmocka_unit_test(a_late_mail_has_the_figures_of_its_time),

@@ -62,9 +62,10 @@ def test_deleting_packed_mail_brings_room_back_on_a_full_disk(small_disk):
 
 @pytest.mark.parametrize("expunged", ["1:9,11:43", "1:42", "1:22,41:60"], ids=["small-first", "empty-first", "large-first"])
 def test_a_sweep_uses_the_room_of_one_extent_for_the_next(small_disk, expunged):
-    """The two extents have 40 and 20 messages. Those that stay in one of them do not fit in the reserve."""
+    """The two extents have 40 and 20 messages. Those that stay in one of them do not fit in the reserve.
+    Packing during the deliveries would divide them differently, so the journal keeps them all until then."""
     disk = small_disk("32m")
-    with Server(1, [disk], search_index="no", expunge_delay=0) as s:
+    with Server(1, [disk], search_index="no", expunge_delay=0, journal_keep="32M") as s:
         assert s.deliver(LARGE, 60)[1] == 250
         roost("compact", s.m.first)
         assert s.deliver(SMALL, 1)[1] == 250  # the reserves are taken again

@@ -3,6 +3,7 @@
  * A message goes out in pieces of 64 KiB, the blocks that its checksums are for, each read when the client has taken
  * most of what was written before. */
 #include <assert.h>
+#include <stdlib.h>
 
 #include "acl.h"
 #include "alloc.h"

@@ -17,6 +17,7 @@
 #include "file.h"
 #include "http_get.h"
 #include "rotation.h"
+#include "setup_apply.h"
 #include "site_address.h"
 
 /* The host with the directory has given its right away. This file outlasts the reboot. */

@@ -169,7 +169,12 @@ static void wait_for_list(struct locations *p, loop_fn *done, void *arg, bool is
 	struct sync_waiter *w = must_alloc(sizeof(*w));
 
 	*w = (struct sync_waiter){ NULL, p, loop_current(), done, arg, is_patient, has_given_up };
-	loop_post(p->home, enqueue, w);
+	if (loop_try_post(p->home, enqueue, w))
+		return;
+	/* The process is stopping. As after a lost connection, the caller must not take the list for complete. */
+	atomic_store(&p->is_followed, false);
+	atomic_store(&p->uses_interim, false);
+	release(&w, true);
 }
 
 void locations_sync(struct locations *p, loop_fn *done, void *arg)

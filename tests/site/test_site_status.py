@@ -23,6 +23,7 @@ def site(tmp_path_factory):
             host.sh("systemctl stop postfix postfix@-; systemctl mask postfix")
             site.sh(f"roost setup invite {host.name}.example.org | ssh root@{host.name}.example.org roost setup join")
         site.confirm_key()
+        site.host.until("test -e /etc/roost/setup/private/converted && roost status --check", 240)
         site.sh("roost backup")
         site.host.until("roost status --check", 180)
         yield site

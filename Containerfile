@@ -1,9 +1,10 @@
 # The tests use no container engine. tests/site/test_debian13.py runs these steps in a Debian 13 folder instead.
 # docs/containers.md describes how to use the image.
 FROM docker.io/library/debian:13-slim AS build
-RUN apt-get update && apt-get install -y --no-install-recommends make
+# Debian 13 has no GCC 16.
+RUN apt-get update && apt-get install -y --no-install-recommends make clang-22
 COPY . /src
-RUN make -C /src deb
+RUN make -C /src deb CC=clang-22
 
 FROM docker.io/library/debian:13-slim
 COPY --from=build /src/build/deb/roost_*.deb /tmp/

@@ -2,11 +2,17 @@ project('roost', 'c',
   version: '0.6.0',
   license: 'BSD-2-Clause',
   meson_version: '>=1.0.0',
-  default_options: ['c_std=gnu17', 'warning_level=2', 'werror=true', 'buildtype=debugoptimized', 'b_ndebug=false', 'b_pie=true'])
+  default_options: ['warning_level=2', 'werror=true', 'buildtype=debugoptimized', 'b_ndebug=false', 'b_pie=true'])
 
-if host_machine.system() != 'linux' or meson.get_compiler('c').get_define('__GLIBC__', prefix: '#include <limits.h>') == ''
+compiler = meson.get_compiler('c')
+if not compiler.version().version_compare(compiler.get_id() == 'gcc' ? '>=16' : '>=22')
+  error('roost needs GCC 16 or Clang 22, but the compiler is @0@ @1@; choose another with CC, as in "make clean; make CC=clang-22"'.format(
+    compiler.get_id(), compiler.version()))
+endif
+
+if host_machine.system() != 'linux' or compiler.get_define('__GLIBC__', prefix: '#include <limits.h>') == ''
   error('roost needs Linux with the GNU C library (glibc); on other systems, such as Alpine, use the Containerfile')
-elif meson.get_compiler('c').sizeof('size_t') < 8
+elif compiler.sizeof('size_t') < 8
   error('roost maps its journal and index into memory, and needs a 64-bit system')
 elif host_machine.endian() != 'little'
   error('roost reads little-endian numbers directly from its files, and cannot run on a big-endian machine')
@@ -17,6 +23,11 @@ if get_option('b_ndebug') != 'false'
   error('roost is built with its assertions only: leave b_ndebug at false')
 endif
 
+# Meson's option c_std knows this standard only since 1.4.
+add_project_arguments('-std=gnu23', language: 'c')
+# Without this, GCC's "= { 0 }" clears only the first member of a union, and no padding. Clang clears both.
+add_project_arguments(compiler.get_supported_arguments('-fzero-init-padding-bits=all'), language: 'c')
+
 add_project_arguments(
   '-D_GNU_SOURCE', '-Wshadow', '-Wconversion', '-Wstrict-prototypes', '-Wmissing-prototypes',
   '-Wno-unused-parameter', '-Wvla', '-fno-strict-aliasing', '-fno-omit-frame-pointer', language: 'c')
@@ -24,22 +35,22 @@ add_project_arguments(
 # Debian's hardening flags (dpkg-buildflags with hardening=+all).
 branch_protection = { 'x86_64': '-fcf-protection', 'aarch64': '-mbranch-protection=standard' }.get(host_machine.cpu_family(), [])
 add_project_arguments('-fstack-protector-strong', '-Werror=format-security',
-  meson.get_compiler('c').get_supported_arguments('-fstack-clash-protection', branch_protection), language: 'c')
+  compiler.get_supported_arguments('-fstack-clash-protection', branch_protection), language: 'c')
 add_project_link_arguments('-Wl,-z,relro,-z,now', language: 'c')
 # All symbols are bound at the start, so calls into libraries need no stubs.
-if meson.get_compiler('c').get_id() == 'gcc'
+if compiler.get_id() == 'gcc'
   add_project_arguments('-fno-plt', language: 'c')
 endif
 # Fortified functions need optimization, and would bypass the sanitizers. A level that the compiler or a packager has chosen stays.
 if get_option('optimization') not in ['0', 'plain'] and get_option('b_sanitize') == 'none'
-  if meson.get_compiler('c').get_define('_FORTIFY_SOURCE', args: '-O2') == ''
+  if compiler.get_define('_FORTIFY_SOURCE', args: '-O2') == ''
     add_project_arguments('-D_FORTIFY_SOURCE=2', language: 'c')
   endif
 endif
 
 if get_option('grouped')
   # A variable may have a name that another file of its group defines.
-  add_project_arguments('-Wno-shadow', meson.get_compiler('c').get_id() == 'gcc' ? '-Wshadow=local' : [], language: 'c')
+  add_project_arguments('-Wno-shadow', compiler.get_id() == 'gcc' ? '-Wshadow=local' : [], language: 'c')
 endif
 
 if get_option('fuzz')
@@ -76,7 +87,7 @@ dep_ldap = dependency('ldap', required: false) # for groups; without it the conf
 dep_pq = dependency('libpq', required: false, include_type: 'system') # these two for accounts in SQL, likewise
 dep_mariadb = dependency('libmariadb', required: false, include_type: 'system')
 dep_ical = dependency('libical', version: '>=3.0', required: false, include_type: 'system') # without it there is no CalDAV
-dep_resolv = meson.get_compiler('c').find_library('resolv') # a part of the C library
+dep_resolv = compiler.find_library('resolv') # a part of the C library
 dep_dl = dependency('dl')
 dep_cmocka = dependency('cmocka', required: get_option('tests'))
 

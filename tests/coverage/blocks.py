@@ -39,7 +39,7 @@ class Program:
         """Pairs of a function's identity and the slice of its blocks; with FLAGS, only of those that have run."""
         starts = [m.start() for m in re.finditer(b"\1", bytes(self.is_entry.tolist()))]
         slices = [slice(a, b) for a, b in zip(starts, [*starts[1:], len(self.addresses)]) if flags is None or flags[a]]
-        names = subprocess.run(["llvm-symbolizer", "--no-inlines", "--obj", self.path], text=True, check=True, stdout=subprocess.PIPE,
+        names = subprocess.run(["llvm-symbolizer-22", "--no-inlines", "--obj", self.path], text=True, check=True, stdout=subprocess.PIPE,
                                input="".join(f"{self.addresses[s.start]:#x}\n" for s in slices)).stdout.split("\n\n")
         return [((name, s.stop - s.start), s) for name, s in zip(names, slices)]
 
@@ -47,7 +47,7 @@ class Program:
         """For each line below src/, as a pair of file and number, the blocks that have code of it."""
         order = sorted(range(len(self.addresses)), key=self.addresses.__getitem__)
         starts = [self.addresses[block] for block in order]
-        text = subprocess.run(["llvm-dwarfdump", "--debug-line", self.path], text=True, check=True, stdout=subprocess.PIPE).stdout
+        text = subprocess.run(["llvm-dwarfdump-22", "--debug-line", self.path], text=True, check=True, stdout=subprocess.PIPE).stdout
         blocks, directories, files = collections.defaultdict(set), {}, {}
         for address, line, file, is_end, directory_index, directory, file_index, name, in_directory in LINE_TABLE.findall(text):
             if address:

@@ -9,6 +9,8 @@ ROOT = Path(__file__).resolve().parents[2]
 SERVERS = ROOT / "build/servers/bin"  # tests/install-servers
 SUPPRESSIONS = ROOT / "tests/tsan_suppressions.c"
 COVERAGE_FILES = ROOT / "tests/coverage"
+# Earlier releases were written for Debian's compiler. From version 15, GCC no longer clears a whole union for "= { 0 }".
+COMPILER_OF_RELEASES = "/usr/bin/gcc"
 # The blocks keep their order, so that an address belongs to the last block that begins before it.
 COVERAGE_FLAGS = (f"-fsanitize-coverage=inline-bool-flag,pc-table,no-prune -fsanitize-coverage-ignorelist={COVERAGE_FILES}/ignored "
                   "-mllvm -disable-block-placement")
@@ -38,14 +40,14 @@ class Build:
         link_flags = "-fuse-ld=lld -no-pie -Wl,--build-id=none,--threads=1"
         if COVERAGE_FLAGS in self.clang_flags:
             yield ["mkdir", "-p", self.path]
-            yield ["clang", "-O1", "-fno-pie", "-c", "-o", self.path / "flags.o", COVERAGE_FILES / "flags.c"]
+            yield ["clang-22", "-O1", "-fno-pie", "-c", "-o", self.path / "flags.o", COVERAGE_FILES / "flags.c"]
             link_flags += f" {self.path}/flags.o -Wl,-T,{COVERAGE_FILES}/flags.ld"
         if "-Db_sanitize=thread" in self.options:
             compiled = self.path / f"suppressions-{zlib.crc32(SUPPRESSIONS.read_bytes())}.o"  # a new name makes ninja link again
             yield ["mkdir", "-p", self.path]
-            yield ["clang", "-fno-pie", "-c", "-o", compiled, SUPPRESSIONS]
+            yield ["clang-22", "-fno-pie", "-c", "-o", compiled, SUPPRESSIONS]
             link_flags += f" {compiled}"
-        yield ["env", "CC=clang", "CC_LD=lld", "meson", "setup", *(["--reconfigure"] if (self.path / "build.ninja").exists() else []), self.path,
+        yield ["env", "CC=clang-22", "CC_LD=lld", "meson", "setup", *(["--reconfigure"] if (self.path / "build.ninja").exists() else []), self.path,
                "-Db_lundef=false", "-Db_staticpic=false", "-Db_pie=false", *self.options,
                f"-Dc_args=-gline-tables-only -fno-pie {self.clang_flags}", f"-Dc_link_args={link_flags}"]
 

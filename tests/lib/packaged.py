@@ -17,6 +17,7 @@ import uuid
 from pathlib import Path
 
 import debian_hosts
+from builds import COMPILER_OF_RELEASES
 from debian_hosts import CACHE, run
 from roost import ROOST, ROOT, wait_for
 
@@ -44,7 +45,8 @@ def program_of(commit):
         shutil.rmtree(source, ignore_errors=True)
         source.mkdir(parents=True)
         run("sh", "-ec", f"""git -C "$0" archive {commit} | tar -x
-            meson setup build --buildtype=plain -Dgrouped=true -Dtests=false -Dwerror=false; ninja -C build src/roost""", ROOT, cwd=source)
+            CC={COMPILER_OF_RELEASES} meson setup build --buildtype=plain -Dgrouped=true -Dtests=false -Dwerror=false
+            ninja -C build src/roost""", ROOT, cwd=source)
     return source / "build/src/roost"
 
 

@@ -98,7 +98,7 @@ def threaded_programs(run):
 def separate_sources(run):
     """each source compiles alone: grouping hides a missing #include until the groups change"""
     with tempfile.TemporaryDirectory(dir=run.memory) as build:
-        run.step("configure", ["meson", "setup", build, "-Dgrouped=false", "-Dtests=false", "-Doptimization=0", "-Ddebug=false"], CC="gcc")
+        run.step("configure", ["meson", "setup", build, "-Dgrouped=false", "-Dtests=false", "-Doptimization=0", "-Ddebug=false"])
         run.record("separate sources", run.step("compile", ["tests/lint/separate-sources", build]), Outcome(passed=1))
 
 

@@ -10,6 +10,7 @@ import tarfile
 import pytest
 
 import schedule
+from builds import COMPILER_OF_RELEASES
 from roost import PASSWORD, RESTRICTED, RESTRICTED_PASSWORD, ROOT, scram_line
 
 COMMIT = "812440402010dc22c861ac5167cccc05dc7952c6"
@@ -41,7 +42,7 @@ def build(commit, directory, log):
             f.write(text)
     else:
         options.append("-Dgrouped=true")
-    env = {**os.environ, "CC": "gcc", "CFLAGS": "-O0", **({"CC_LD": "gold"} if shutil.which("ld.gold") else {})}
+    env = {**os.environ, "CC": COMPILER_OF_RELEASES, "CFLAGS": "-O0", **({"CC_LD": "gold"} if shutil.which("ld.gold") else {})}
     assert run(["meson", "setup", out, source, *options], log, env=env), f"see {log.name}"
     assert run(["ninja", "-C", out, "src/roost"], log), f"see {log.name}"
 

@@ -11,6 +11,7 @@ from packaged import listed_packages
 from roost import ROOT
 
 REQUIRED = set(re.findall(r"dependency\('([^']+)'(?!.*required:)", Path(ROOT, "meson.build").read_text())) - {"threads", "dl"}
+COMPILER = os.environ.get("CC", "cc")
 
 
 def make_deps(folder, *tools, **variables):
@@ -72,7 +73,16 @@ def test_the_package_declares_the_libraries_that_make_installs():
 @pytest.mark.parametrize("endian, header, reason", [("big", "#include_next <limits.h>", "big-endian"), ("little", "", "glibc")])
 def test_the_build_refuses_systems_that_cannot_work(tmp_path, endian, header, reason):
     (tmp_path / "limits.h").write_text(header + "\n")
-    (tmp_path / "cross").write_text(f"[binaries]\nc = ['cc', '-I{tmp_path}']\n"
+    (tmp_path / "cross").write_text(f"[binaries]\nc = ['{COMPILER}', '-I{tmp_path}']\n"
                                     f"[host_machine]\nsystem = 'linux'\ncpu_family = 's390x'\ncpu = 's390x'\nendian = '{endian}'\n")
     done = subprocess.run(["meson", "setup", "--cross-file", tmp_path / "cross", tmp_path / "build", ROOT], capture_output=True, text=True)
     assert re.search(f"ERROR: .*{reason}", done.stdout) and "dependency" not in done.stdout, done.stdout
+
+
+def test_the_build_refuses_an_old_compiler(tmp_path):
+    macros = "-U__GNUC__ -D__GNUC__=15"
+    script = tmp_path / "old-cc"
+    script.write_text(f'#!/bin/sh\nexec /usr/bin/gcc {macros} "$@"\n')
+    script.chmod(0o755)
+    done = subprocess.run(["meson", "setup", tmp_path / "build", ROOT], env={**os.environ, "CC": str(script)}, capture_output=True, text=True)
+    assert re.search("ERROR: .*needs GCC 16 or Clang 22, but the compiler is gcc 15", done.stdout), done.stdout

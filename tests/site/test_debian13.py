@@ -44,7 +44,7 @@ def builder():
 
 
 def test_the_compiler_has_no_warning(builder):
-    assert "gcc (Debian 14." in builder.sh("gcc --version")
+    assert "clang-22 (clang 22." in builder.output
     assert "-Wconversion" in builder.output
     assert re.findall(r"^.*\.[ch]:\d+:\d+: warning: .*|^.*(?:WARNING|DEPRECATION): .*", builder.output, re.M) == []
 

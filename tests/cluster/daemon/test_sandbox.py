@@ -248,4 +248,5 @@ def test_the_executable_is_hardened():
     if platform.machine() == "x86_64":
         code = Path(ROOST).read_bytes()
         assert code.count(bytes.fromhex("f30f1efa")) > 1000  # endbr64
-        assert bytes.fromhex("4881ec0010000048") in code  # the stack grows by one page, which is then touched
+        grow_stack_by_page = "4881ec00100000"
+        assert any(bytes.fromhex(grow_stack_by_page + touch) in code for touch in ("800c2400", "48c70424"))  # GCC's orb, or Clang's movq

@@ -35,7 +35,7 @@ uint64_t now_ns(void)
 	return (uint64_t)t.tv_sec * 1000000000ull + (uint64_t)t.tv_nsec;
 }
 
-static _Noreturn void die(const char *what)
+[[noreturn]] static void die(const char *what)
 {
 	(void)fprintf(stderr, "load: %s: %s\n", what, strerror(errno));
 	exit(1);

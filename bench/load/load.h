@@ -4,7 +4,6 @@
 
 #include <netinet/in.h>
 #include <openssl/ssl.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

@@ -18,7 +18,6 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -65,13 +64,13 @@ static uint64_t now_ns(void)
 	return (uint64_t)t.tv_sec * 1000000000ull + (uint64_t)t.tv_nsec;
 }
 
-static _Noreturn void die(const char *what)
+[[noreturn]] static void die(const char *what)
 {
 	(void)fprintf(stderr, "load-mupdate: %s\n", what);
 	exit(1);
 }
 
-static _Noreturn void die_errno(const char *what)
+[[noreturn]] static void die_errno(const char *what)
 {
 	(void)fprintf(stderr, "load-mupdate: %s: %s\n", what, strerror(errno));
 	exit(1);

@@ -3,6 +3,7 @@
 
 #include <stdarg.h>
 #include <stdatomic.h>
+#include <stdckdint.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +12,7 @@
 
 static atomic_size_t released_bytes;
 
-static _Noreturn void out_of_memory(size_t n)
+[[noreturn]] static void out_of_memory(size_t n)
 {
 	/* Should standard error take nothing, the process ends all the same. */
 	(void)alarm(5);
@@ -42,7 +43,7 @@ void *must_realloc(void *p, size_t count, size_t size)
 	size_t n;
 	void *q;
 
-	if (__builtin_mul_overflow(count, size, &n))
+	if (ckd_mul(&n, count, size))
 		out_of_memory(SIZE_MAX);
 	q = realloc(p, n == 0 ? 1 : n);
 	if (q == NULL)

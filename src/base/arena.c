@@ -2,6 +2,7 @@
 #include "arena.h"
 
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -73,9 +74,9 @@ void *arena_alloc(struct arena *a, size_t n)
 	size_t aligned;
 	void *p;
 
-	if (__builtin_add_overflow(n, _Alignof(max_align_t) - 1, &aligned))
+	if (ckd_add(&aligned, n, alignof(max_align_t) - 1))
 		abort();
-	aligned -= aligned % _Alignof(max_align_t);
+	aligned -= aligned % alignof(max_align_t);
 	if (b == NULL || b->size - b->used < aligned)
 		b = add_block(a, aligned);
 	p = (uint8_t *)b->data + b->used;
@@ -92,7 +93,7 @@ void *arena_array(struct arena *a, size_t count, size_t size)
 {
 	size_t n;
 
-	if (__builtin_mul_overflow(count, size, &n))
+	if (ckd_mul(&n, count, size))
 		abort();
 	return arena_zalloc(a, n);
 }

@@ -7,7 +7,6 @@
 #ifndef ROOST_BASE_BACKOFF_H
 #define ROOST_BASE_BACKOFF_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Reasons that are told apart: several addresses may fail in turn, each in its own way. */

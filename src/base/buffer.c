@@ -3,6 +3,7 @@
 
 #include <assert.h>
 #include <endian.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -46,7 +47,7 @@ __attribute__((noinline)) static void grow_buffer(struct buffer *b, size_t n)
 {
 	size_t want;
 
-	if (__builtin_add_overflow(b->n, n, &want))
+	if (ckd_add(&want, b->n, n))
 		abort();
 	if (want < b->cap + b->cap / 2)
 		want = b->cap + b->cap / 2;

@@ -5,7 +5,6 @@
 #ifndef ROOST_BASE_BYTES_H
 #define ROOST_BASE_BYTES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

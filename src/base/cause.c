@@ -22,7 +22,7 @@ static const struct cause_row {
 	[CAUSE_MOVING] = { "moving", CAUSE_OF_USER },
 	[CAUSE_CONFLICT] = { "conflict", CAUSE_OF_USER },
 };
-_Static_assert(sizeof(cause_rows) / sizeof(cause_rows[0]) == CAUSE_COUNT, "each cause needs a row");
+static_assert(sizeof(cause_rows) / sizeof(cause_rows[0]) == CAUSE_COUNT, "each cause needs a row");
 
 static const char *const cause_scope_names[] = {
 	[CAUSE_OF_MASTER] = "master",

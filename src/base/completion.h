@@ -9,7 +9,6 @@
 #define ROOST_BASE_COMPLETION_H
 
 #include <pthread.h>
-#include <stdbool.h>
 
 struct completion {
 	pthread_mutex_t lock;

@@ -7,7 +7,6 @@
 #ifndef ROOST_BASE_FAULT_H
 #define ROOST_BASE_FAULT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum fault_kind {

@@ -10,7 +10,7 @@
 #include "fault.h"
 
 /* Declares a member that points to the function NAME. */
-#define LIBRARY_POINTER(name) __typeof__(name) *name;
+#define LIBRARY_POINTER(name) typeof(name) *name;
 
 /* The files that match the headers of the build; empty if it had none. */
 extern const char libcurl_file[], libldap_file[], libical_file[];

@@ -3,7 +3,6 @@
 #ifndef ROOST_BASE_LIST_H
 #define ROOST_BASE_LIST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct list {

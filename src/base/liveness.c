@@ -15,7 +15,7 @@ struct liveness {
 	struct liveness *next;
 };
 
-static _Thread_local struct liveness own_liveness;
+static thread_local struct liveness own_liveness;
 static pthread_mutex_t liveness_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct liveness *watched_threads; /* guarded by LIVENESS_LOCK */
 

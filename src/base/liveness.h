@@ -5,8 +5,6 @@
 #ifndef ROOST_BASE_LIVENESS_H
 #define ROOST_BASE_LIVENESS_H
 
-#include <stdbool.h>
-
 /* Watch the calling thread until it calls liveness_unwatch(). NAME is borrowed until then. NUDGE(ARG) is called on
  * another thread, and must not wait for this one. */
 void liveness_watch(const char *name, void (*nudge)(void *arg), void *arg);

@@ -7,7 +7,6 @@
 #ifndef ROOST_BASE_PROCESS_H
 #define ROOST_BASE_PROCESS_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* This is the running executable, even if an upgrade has replaced its file. */

@@ -107,7 +107,7 @@ static const struct released_sentence {
 	[RELEASED_EMPTY_MEMBER] = { "roost: this member of etcd has no data\n", RELEASED_AS_ALL },
 	[RELEASED_SIGNAL_FROM_OUTSIDE] = { "signal from outside", RELEASED_AS_ALL },
 };
-_Static_assert(sizeof(released_sentences) / sizeof(released_sentences[0]) == RELEASED_TEXT_COUNT, "each needs a row");
+static_assert(sizeof(released_sentences) / sizeof(released_sentences[0]) == RELEASED_TEXT_COUNT, "each needs a row");
 
 bool released_text_is(struct bytes text, enum released_text which)
 {

@@ -36,7 +36,7 @@ struct working_thread {
 	uint64_t checked_step, checked_cpu_ms, stuck_ms;
 };
 
-static _Thread_local struct working_thread own_work;
+static thread_local struct working_thread own_work;
 static pthread_mutex_t working_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct list working_threads = { &working_threads, &working_threads };
 static pthread_key_t working_key;

@@ -6,8 +6,6 @@
 #ifndef ROOST_BASE_TEST_POINTS_H
 #define ROOST_BASE_TEST_POINTS_H
 
-#include <stdbool.h>
-
 /* Whether to take a legal but unusual path, such as a batch of one. Always false outside the scheduler. */
 bool test_takes_rare_path(const char *name);
 

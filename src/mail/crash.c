@@ -10,7 +10,7 @@
 #define LOOP_PATIENCE_MS 1000 /* how long a pool thread waits for the client's loop */
 
 /* Outlives the handler, since the loop may run late. */
-static _Thread_local struct crash_report {
+static thread_local struct crash_report {
 	struct shard *shard;
 	uint64_t client;
 	atomic_bool is_done;

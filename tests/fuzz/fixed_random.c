@@ -8,7 +8,7 @@ ssize_t __wrap_getrandom(void *to, size_t size, unsigned flags);
 
 ssize_t __wrap_getrandom(void *to, size_t size, unsigned flags)
 {
-	static _Thread_local unsigned state = 1;
+	static thread_local unsigned state = 1;
 
 	for (size_t i = 0; i < size; i++)
 		((uint8_t *)to)[i] = (uint8_t)rand_r(&state);

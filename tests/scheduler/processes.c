@@ -283,7 +283,7 @@ bool processes_continue(struct thread *t)
 	}
 }
 
-static _Noreturn void execute_command(char **command, int is_traced)
+[[noreturn]] static void execute_command(char **command, int is_traced)
 {
 	const int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
 	char byte;

@@ -4,7 +4,6 @@
 
 #include "shared.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <time.h>
@@ -36,7 +35,7 @@ struct timespec to_timespec(uint64_t ns);
 double elapsed_s(void);
 
 /* Prints the message, with errno's text if the format ends in a colon, and ends the run. */
-_Noreturn void die(int code, const char *format, ...) __attribute__((format(printf, 2, 3)));
+[[noreturn]] void die(int code, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void *must_realloc(void *p, size_t size);
 
 /* Decisions and the processes' random bytes are separate streams. */

@@ -15,7 +15,6 @@
 #ifndef ROOST_TESTS_SIM_H
 #define ROOST_TESTS_SIM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

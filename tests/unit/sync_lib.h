@@ -4,7 +4,6 @@
 #define ROOST_UNIT_SYNC_LIB_H
 
 #include <errno.h>
-#include <stdbool.h>
 #include <sys/stat.h>
 
 #define SYNCS_MAX 256

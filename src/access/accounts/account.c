@@ -169,8 +169,8 @@ void account_new_id(char id[ACCOUNT_ID_LENGTH + 1])
 /* Consecutive accounts share the beginning of their ids, so that a bulk creation writes few pages of the registry. */
 static void new_clustered_id(char id[ACCOUNT_ID_LENGTH + 1])
 {
-	static _Thread_local char prefix[SHARED_DIGITS];
-	static _Thread_local unsigned count;
+	static thread_local char prefix[SHARED_DIGITS];
+	static thread_local unsigned count;
 
 	account_new_id(id);
 	if (count++ % IDS_PER_PREFIX == 0)

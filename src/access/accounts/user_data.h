@@ -6,8 +6,6 @@
 #ifndef ROOST_ACCOUNTS_USER_DATA_H
 #define ROOST_ACCOUNTS_USER_DATA_H
 
-#include <stdbool.h>
-
 /* A restore and an import follow this order. */
 enum user_data {
 	USER_SHARING,

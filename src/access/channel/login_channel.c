@@ -20,7 +20,7 @@
 
 static const char *login_socket;
 
-static _Thread_local struct {
+static thread_local struct {
 	struct conn *conn;
 	struct timer *timer; /* only while calls are waiting */
 	struct list calls;

@@ -20,7 +20,7 @@
 
 #define MAX_DECOY_RECORDS 16 /* that are read to find a hash */
 
-_Static_assert(LOGIN_APP_NAME_MAX == APP_PASSWORD_NAME_MAX, "a proof holds the name of an application password");
+static_assert(LOGIN_APP_NAME_MAX == APP_PASSWORD_NAME_MAX, "a proof holds the name of an application password");
 
 bool login_cluster_applies(const struct login *l, struct bytes name)
 {

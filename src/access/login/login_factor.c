@@ -13,7 +13,7 @@
 /* The commands may log in with the password of an administrator in `admins`, but use none of these protocols. */
 #define PROTOCOLS_WITHOUT_COMMANDS "http jmap dav pop smtp"
 
-_Static_assert(LOGIN_FACTOR_ID_SIZE > ACCOUNT_ID_LENGTH, "a proof holds the id of a factor");
+static_assert(LOGIN_FACTOR_ID_SIZE > ACCOUNT_ID_LENGTH, "a proof holds the id of a factor");
 
 static bool factors_apply(const struct login *l, struct bytes name)
 {

@@ -75,7 +75,7 @@ static struct {
 	struct permit_table *tables;
 } permit_watches = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
-static _Thread_local struct permit_table *own_permits;
+static thread_local struct permit_table *own_permits;
 
 /* ---- the buckets ---- */
 

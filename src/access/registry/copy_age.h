@@ -7,7 +7,6 @@
 #define ROOST_REGISTRY_COPY_AGE_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* How long a received change may stay unstored. Earlier releases' commands report success after one second. */

@@ -10,7 +10,7 @@
 #define MAX_DELAY_MS 100
 
 static atomic_uint_fast64_t activity_changes; /* odd while it is active */
-static _Thread_local uint64_t thread_misses;
+static thread_local uint64_t thread_misses;
 
 void on_demand_set_active(bool is_active)
 {

@@ -6,7 +6,6 @@
 #ifndef ROOST_REGISTRY_ON_DEMAND_H
 #define ROOST_REGISTRY_ON_DEMAND_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define ON_DEMAND_LATE_TEXT "the directory has not answered in time, try again later"

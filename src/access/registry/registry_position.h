@@ -3,7 +3,6 @@
 #ifndef ROOST_REGISTRY_REGISTRY_POSITION_H
 #define ROOST_REGISTRY_REGISTRY_POSITION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* A backend that accepts a frontend's position (position_line.h) announces this word. */

@@ -8,7 +8,7 @@
 
 enum user_attribute { AT_NAME, AT_KEY, AT_DISPLAY_NAME, AT_QUOTA, AT_ADDRESS, AT_FORWARD, AT_COUNT };
 enum policy_attribute { AT_CHANGED = AT_COUNT + LDAP_LOCKS, AT_FAILURE, AT_END };
-_Static_assert(AT_END <= LDAP_MAX_ATTRIBUTES, "one search gets all attributes");
+static_assert(AT_END <= LDAP_MAX_ATTRIBUTES, "one search gets all attributes");
 
 static const char *const attribute_keys[AT_COUNT] = {
 	[AT_NAME] = "ldap_name_attribute",

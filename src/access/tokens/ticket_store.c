@@ -35,7 +35,7 @@ static struct {
 	      .by_due = { &tickets.by_due, &tickets.by_due },
 	      .postponed = { &tickets.postponed, &tickets.postponed } };
 
-_Static_assert(URL_KEY_SIZE >= SECRET_DIGEST_SIZE, "the key is long enough for a digest");
+static_assert(URL_KEY_SIZE >= SECRET_DIGEST_SIZE, "the key is long enough for a digest");
 
 static void replace_ticket_text(struct stored_ticket *t, char *text)
 {

@@ -16,7 +16,7 @@
 #include "strict_accounts.h"
 #include "user_name.h"
 
-_Static_assert(PARTITIONS_MAX <= STORE_QUOTAS_MAX_PARTITIONS, "quotas must cover all partitions");
+static_assert(PARTITIONS_MAX <= STORE_QUOTAS_MAX_PARTITIONS, "quotas must cover all partitions");
 
 #define SMALL_CHANGE_MS 30000 /* the delay before a change that does not matter is published */
 #define DOMAIN_COUNT_MS 1000  /* after a change */

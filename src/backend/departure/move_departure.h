@@ -11,7 +11,6 @@
 #ifndef ROOST_BACKEND_MOVE_DEPARTURE_H
 #define ROOST_BACKEND_MOVE_DEPARTURE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

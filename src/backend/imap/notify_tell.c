@@ -115,7 +115,7 @@ static void read_of(struct session *s, struct store_view *v, mailbox_id_t mailbo
 	view_attributes_end(&it);
 }
 
-_Static_assert(offsetof(struct notify_entry, name) == 0, "for order_string()");
+static_assert(offsetof(struct notify_entry, name) == 0, "for order_string()");
 
 static void add_changed(struct buffer *changed, const char *name)
 {

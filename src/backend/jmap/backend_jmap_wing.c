@@ -8,7 +8,7 @@
 #include "push_service.h"
 #include "push_target.h"
 
-_Static_assert(JMAP_MAX_RESPONSE_BYTES == CALL_MAX_RESPONSE_BYTES, "JMAP's handlers check the limit of calls");
+static_assert(JMAP_MAX_RESPONSE_BYTES == CALL_MAX_RESPONSE_BYTES, "JMAP's handlers check the limit of calls");
 
 extern struct background_job upload_expiry;
 extern struct background_job push_search;

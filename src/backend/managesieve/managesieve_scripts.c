@@ -11,7 +11,7 @@
 #include "sieve_records.h"
 #include "view_scripts.h"
 
-_Static_assert(MANAGESIEVE_NAME_MAX == SCRIPT_NAME_MAX && SCRIPT_NAME_MAX < ATTRIBUTE_NAME_MAX, "names must fit");
+static_assert(MANAGESIEVE_NAME_MAX == SCRIPT_NAME_MAX && SCRIPT_NAME_MAX < ATTRIBUTE_NAME_MAX, "names must fit");
 
 /* A master refuses a user whose INBOX has moved in the same words as a replica. */
 static enum cause cause_of_script_result(const struct managesieve_session *s, enum store_result result)

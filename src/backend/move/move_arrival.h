@@ -12,7 +12,6 @@
 #ifndef ROOST_BACKEND_MOVE_ARRIVAL_H
 #define ROOST_BACKEND_MOVE_ARRIVAL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -404,7 +404,7 @@ bool config_is_set(const struct config *c, const char *key)
 /* Sessions ask at each command, and nearly always by a literal: the key is remembered by where its name stands. */
 static const struct config_key *key_named(const char *name)
 {
-	static _Thread_local const struct config_key *known[KEYS_REMEMBERED];
+	static thread_local const struct config_key *known[KEYS_REMEMBERED];
 	const struct config_key **k = &known[(uintptr_t)name % KEYS_REMEMBERED];
 
 	if (*k == NULL || strcmp((*k)->name, name) != 0)

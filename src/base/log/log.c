@@ -177,7 +177,7 @@ static bool take_turn(const char *name, uint64_t *suppressed_r)
 	return may;
 }
 
-static _Thread_local const char *thread_partition;
+static thread_local const char *thread_partition;
 
 void log_set_partition(const char *name)
 {

@@ -87,7 +87,7 @@ static void write_now(struct buffer *text)
 	}
 }
 
-static _Thread_local bool is_deferred;
+static thread_local bool is_deferred;
 
 void log_set_deferred(bool is_on)
 {
@@ -137,7 +137,7 @@ static void wait_for_line(uint64_t number)
 	}
 }
 
-static _Thread_local bool is_bulk;
+static thread_local bool is_bulk;
 
 void log_set_bulk(void)
 {

@@ -6,7 +6,6 @@
 #ifndef ROOST_BASE_OUTCOME_ROW_H
 #define ROOST_BASE_OUTCOME_ROW_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define OUTCOME_USERS 128

@@ -2,7 +2,6 @@
 #ifndef ROOST_CLI_TIME_OPTION_H
 #define ROOST_CLI_TIME_OPTION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define TIME_OPTION_EXPECTS "a date as YYYY-MM-DD, or seconds since 1970, or a time such as 2026-01-31T14:30:00Z"

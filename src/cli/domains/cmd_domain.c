@@ -14,7 +14,7 @@
 #include "registry_remote.h"
 #include "user_name.h"
 
-_Static_assert(DOMAIN_NO_LIMIT == QUOTA_NONE, "limits are printed like quotas");
+static_assert(DOMAIN_NO_LIMIT == QUOTA_NONE, "limits are printed like quotas");
 
 static const struct {
 	const char *option, *count_key, *max_key;

@@ -71,7 +71,7 @@ static const char *verb_of(const struct daemon *d)
 }
 
 /* In the child: what stays of it is the daemon, which goes when its supervisor goes. */
-static _Noreturn void become_daemon(const struct murder *m, const struct daemon *d, int log, pid_t parent)
+[[noreturn]] static void become_daemon(const struct murder *m, const struct daemon *d, int log, pid_t parent)
 {
 	char *argv[] = { (char *)"roost", (char *)verb_of(d), (char *)"-C", d->path, NULL };
 	sigset_t none;

@@ -22,7 +22,7 @@ void imap_admin_set_patience(uint64_t ms)
 /* A frontend must never see the password of a login process. The result lasts until this thread's next call. */
 static const char *ticket_for_frontend(const struct config *config, const char *frontend)
 {
-	static _Thread_local char password[1024];
+	static thread_local char password[1024];
 	const struct permit permit = { .id = frontend,
 		                       .secret = ticket_worker_proof(config),
 		                       .holder.name = config_string(config, "proxy_authname") };
@@ -37,7 +37,7 @@ static const char *ticket_for_frontend(const struct config *config, const char *
 /* The result lasts until this thread's next call. */
 static const char *secret_for_daemon(const struct config *config, const struct services *at, const char *password)
 {
-	static _Thread_local struct server_key key;
+	static thread_local struct server_key key;
 
 	if (at->frontend != NULL && is_login_process(config))
 		return ticket_for_frontend(config, at->frontend);

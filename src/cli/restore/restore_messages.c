@@ -69,7 +69,7 @@ static struct restore_ids ids_of_body(const struct body_handle *h, struct bytes 
 	struct cyrus_ids cyrus = { 0 };
 	struct buffer id = { 0 };
 
-	_Static_assert(sizeof(ids.text[0]) >= CYRUS_ID_MAX, "room for Cyrus's EMAILID");
+	static_assert(sizeof(ids.text[0]) >= CYRUS_ID_MAX, "room for Cyrus's EMAILID");
 	if (EVP_Digest(body.p, body.n, hash, NULL, EVP_sha256(), NULL) == 1)
 		base64_encode(&id, bytes_make(hash, EMAIL_ID_BYTES));
 	for (size_t i = 0; i < id.n; i++)

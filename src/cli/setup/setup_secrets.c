@@ -16,7 +16,7 @@
 
 #define CHOSEN_PASSWORD_ITERATIONS 65536 /* the default of password_iterations */
 
-_Static_assert(PASSWORD_SIZE >= PASSWORD_GENERATED_LENGTH, "logins recognize setup's passwords");
+static_assert(PASSWORD_SIZE >= PASSWORD_GENERATED_LENGTH, "logins recognize setup's passwords");
 
 static const char *password_path(struct setup *s, const char *account)
 {

@@ -27,7 +27,7 @@
 /* Timers and the clock round to milliseconds separately. */
 #define TIMER_SLACK_MS 5
 
-_Static_assert(CONFIRM_MS >= COPY_MAX_LAG_MS, "a copy is behind before it confirms what it lacks");
+static_assert(CONFIRM_MS >= COPY_MAX_LAG_MS, "a copy is behind before it confirms what it lacks");
 
 /* Work that passes between the loop and the registry's thread. It is void once its round is over. */
 struct step {

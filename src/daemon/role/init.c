@@ -33,7 +33,7 @@ struct init {
 	int status;           /* the first that was not 0 */
 };
 
-static _Noreturn void init_fail(const char *call)
+[[noreturn]] static void init_fail(const char *call)
 {
 	(void)fprintf(stderr, "roost: cannot run as process 1: %s: %s\n", call, strerror(errno));
 	exit(1);

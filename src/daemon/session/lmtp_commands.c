@@ -73,7 +73,7 @@ static void do_command(struct line_session *s, const struct lmtp_command *cmd)
 			class->data_at_once(s, cmd);
 			break;
 		}
-		__attribute__((fallthrough));
+		[[fallthrough]];
 	case LMTP_UNKNOWN:
 		line_session_refuse(s, class->unknown);
 		return;

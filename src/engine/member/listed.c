@@ -8,7 +8,7 @@
 #include "alloc.h"
 #include "order.h"
 
-_Static_assert(offsetof(struct listed, name) == 0, "for order_bytes()");
+static_assert(offsetof(struct listed, name) == 0, "for order_bytes()");
 
 void listed_add(struct listed_names *l, struct listed row)
 {

@@ -2,8 +2,6 @@
 #ifndef ROOST_MEMBER_MEMBER_STATUS_H
 #define ROOST_MEMBER_MEMBER_STATUS_H
 
-#include <stdbool.h>
-
 struct writer;
 
 void member_status_open(struct writer *w);

@@ -14,7 +14,7 @@
 #include "snapshot_receive.h"
 #include "ticker.h"
 
-_Static_assert(PARTITIONS_MAX <= BALLOT_CORES_MAX, "each partition has a vote");
+static_assert(PARTITIONS_MAX <= BALLOT_CORES_MAX, "each partition has a vote");
 
 static void give_event(struct writer *w, const void *event)
 {

@@ -7,7 +7,6 @@
 #ifndef ROOST_MEMBER_TICKER_H
 #define ROOST_MEMBER_TICKER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct writer;

@@ -6,7 +6,6 @@
 #ifndef ROOST_MEMBER_WITNESS_H
 #define ROOST_MEMBER_WITNESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "bytes.h"

@@ -2,7 +2,6 @@
 #ifndef ROOST_REPLICA_HISTORY_H
 #define ROOST_REPLICA_HISTORY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #ifndef ROOST_REPLICA_RELIEF_H
 #define ROOST_REPLICA_RELIEF_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

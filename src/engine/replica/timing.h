@@ -5,7 +5,6 @@
 #ifndef ROOST_REPLICA_TIMING_H
 #define ROOST_REPLICA_TIMING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -17,7 +17,7 @@ struct server_turns {
 	char name[LOCATIONS_SERVER_MAX];
 };
 
-static _Thread_local struct map turns_by_server;
+static thread_local struct map turns_by_server;
 
 static struct server_turns *turns_of_server(const char *name)
 {

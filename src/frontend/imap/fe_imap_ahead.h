@@ -6,8 +6,6 @@
 #ifndef ROOST_FRONTEND_IMAP_FE_IMAP_AHEAD_H
 #define ROOST_FRONTEND_IMAP_FE_IMAP_AHEAD_H
 
-#include <stdbool.h>
-
 struct fe_imap;
 struct imap_link;
 

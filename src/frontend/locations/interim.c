@@ -13,7 +13,7 @@
 #define MAP_SIZE (1u << 30)
 #define SILENCE_MS 5000
 
-_Static_assert((int)KNOWN_NAMES == (int)T_COUNT, "the first tables are those of the complete copy");
+static_assert((int)KNOWN_NAMES == (int)T_COUNT, "the first tables are those of the complete copy");
 static const char *const interim_tables[INTERIM_TABLES] = { "mailbox",      "meta",         "known-names",
 	                                                    "known-grants", "known-groups", "known-registry",
 	                                                    "registry" };

@@ -18,7 +18,7 @@
 /* Connections may still be stalled for this long after a fault of the network has ended. */
 #define LINK_SUSPECT_MS 30000
 
-_Static_assert(TRAFFIC_IMAP == 0 && TRAFFIC_LMTP == 1 && TRAFFIC_HTTP == 4, "complaints carry these numbers");
+static_assert(TRAFFIC_IMAP == 0 && TRAFFIC_LMTP == 1 && TRAFFIC_HTTP == 4, "complaints carry these numbers");
 
 static const enum service service_of_traffic[TRAFFIC_KINDS] = {
 	[TRAFFIC_IMAP] = SERVICE_IMAP,   [TRAFFIC_LMTP] = SERVICE_LMTP, [TRAFFIC_POP3] = SERVICE_POP3,

@@ -3,8 +3,6 @@
 #ifndef ROOST_CLIENT_TLS_H
 #define ROOST_CLIENT_TLS_H
 
-#include <stdbool.h>
-
 struct client_tls {
 	const char *ca_file;              /* replaces the system's CA bundle; NULL: it does not */
 	bool ignores_ca_directory;        /* with CA_FILE: the system's directory of CAs is not trusted either */

@@ -21,7 +21,7 @@
 #define MAX_STORED_HEAD 65536 /* later header fields are ignored */
 #define DEFAULT_CHECK_MS 1000
 
-_Static_assert(HTTP_DETAIL_SIZE >= CURL_ERROR_SIZE, "libcurl writes its errors into http_response.detail");
+static_assert(HTTP_DETAIL_SIZE >= CURL_ERROR_SIZE, "libcurl writes its errors into http_response.detail");
 
 struct http_client {
 	CURLM *_Atomic multi; /* NULL: libcurl could not be used so far */

@@ -3,8 +3,6 @@
 #ifndef ROOST_KV_BOOT_H
 #define ROOST_KV_BOOT_H
 
-#include <stdbool.h>
-
 #include "fault.h"
 
 /* Make the mark; IS_CLEAN: all is synced, and nothing will be written until it is rebuilt. */

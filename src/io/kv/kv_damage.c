@@ -19,13 +19,13 @@
 
 #define GUARDED_MAX 64
 
-_Thread_local const struct kv *kv_inside;
+thread_local const struct kv *kv_inside;
 
 static _Atomic(struct kv *) guarded[GUARDED_MAX];
 static struct sigaction before[2];
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 
-_Noreturn void kv_damaged(const struct kv *kv, const char *why)
+[[noreturn]] void kv_damaged(const struct kv *kv, const char *why)
 {
 	char *file = must_printf("%s/data.mdb", kv->dir);
 	const char *what_to_do = KV_REMEDY;

@@ -56,7 +56,7 @@ struct kv {
 
 /* End the process with one line of log: the file's content is not what LMDB has written. A copy is set aside first, so
  * that the next start makes it again. */
-_Noreturn void kv_damaged(const struct kv *kv, const char *why);
+[[noreturn]] void kv_damaged(const struct kv *kv, const char *why);
 
 /* kv_open_with_checksums() without the conversion. */
 struct kv *kv_open_checked(const char *dir, size_t map_size, const char *const *tables, size_t table_count,
@@ -87,7 +87,7 @@ void kv_guard(struct kv *kv);
 void kv_unguard(struct kv *kv);
 
 /* Which store this thread calls LMDB for: what goes wrong then is that store's damage. */
-extern _Thread_local const struct kv *kv_inside;
+extern thread_local const struct kv *kv_inside;
 /* RC = CALL, an expression that calls LMDB for KV. */
 #define KV_CALL(kv, rc, call) \
 	do { \

@@ -3,7 +3,6 @@
 #ifndef ROOST_NET_DESCRIPTORS_H
 #define ROOST_NET_DESCRIPTORS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum descriptor_use {

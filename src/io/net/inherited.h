@@ -4,7 +4,6 @@
 #ifndef ROOST_NET_INHERITED_H
 #define ROOST_NET_INHERITED_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/socket.h>
 

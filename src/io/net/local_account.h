@@ -2,8 +2,6 @@
 #ifndef ROOST_NET_LOCAL_ACCOUNT_H
 #define ROOST_NET_LOCAL_ACCOUNT_H
 
-#include <stdbool.h>
-
 struct conn;
 
 /* NAME may be NULL, which is no account. */

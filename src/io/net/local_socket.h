@@ -2,7 +2,6 @@
 #ifndef ROOST_NET_LOCAL_SOCKET_H
 #define ROOST_NET_LOCAL_SOCKET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -182,7 +182,7 @@ static void serve_launches(const struct config *first, bool for_successors)
 }
 
 /* A signal to the whole service is meant for the daemon. The launcher ends when the daemon's socket closes. */
-__attribute__((noreturn)) static void become_launcher(int socket, const struct config *c, bool for_successors)
+[[noreturn]] static void become_launcher(int socket, const struct config *c, bool for_successors)
 {
 	sigset_t all;
 

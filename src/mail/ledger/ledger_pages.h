@@ -15,7 +15,7 @@
 struct ledger_page {
 	uint32_t size; /* only the first page of a new table has less than LEDGER_PAGE_BYTES */
 	bool is_dirty;
-	_Alignas(uint64_t) uint8_t data[];
+	alignas(uint64_t) uint8_t data[];
 };
 
 struct ledger_table {

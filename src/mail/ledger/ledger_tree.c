@@ -21,7 +21,7 @@ struct ledger_node {
 	uint32_t level;           /* 0: a leaf */
 	struct ledger_entry at[]; /* in an inner node, the numbers of the children follow INNER_ENTRIES of them */
 };
-_Static_assert(sizeof(struct ledger_node) + LEAF_ENTRIES * sizeof(struct ledger_entry) <= LEDGER_PAGE_BYTES, "a leaf");
+static_assert(sizeof(struct ledger_node) + LEAF_ENTRIES * sizeof(struct ledger_entry) <= LEDGER_PAGE_BYTES, "a leaf");
 
 static uint32_t *children_of_node(const struct ledger_node *n)
 {

@@ -119,7 +119,7 @@ enum query_state query_rank_by_column(const struct query *q, struct query_ranks 
 	return QUERY_DONE;
 }
 
-_Static_assert(offsetof(struct annotation_value, text) == 0, "for order_bytes()");
+static_assert(offsetof(struct annotation_value, text) == 0, "for order_bytes()");
 
 static void read_annotation(const struct query *q, struct query_ranks *r, const struct sort_criterion *by,
                             struct store_view *v)

@@ -127,7 +127,7 @@ struct health {
 	enum health_severity severity;
 };
 
-#define HEALTH_EACH(item, array, count) for (__typeof__(*(array)) *item = (array); item < (array) + (count); item++)
+#define HEALTH_EACH(item, array, count) for (typeof(*(array)) *item = (array); item < (array) + (count); item++)
 
 /* Judge FACTS, of which a reference is kept. */
 void health_judge(json_t *facts, struct health *h_r);

@@ -195,7 +195,7 @@ static int by_role_and_name(const void *a, const void *b)
 	return order != 0 ? order : strcmp(x->name, y->name);
 }
 
-_Static_assert(offsetof(struct health_server, name) == 0, "for order_string()");
+static_assert(offsetof(struct health_server, name) == 0, "for order_string()");
 
 static void sort_into_groups(struct health *h)
 {

@@ -130,7 +130,7 @@ static bool add_index_records(const struct index_file *f, uint32_t flags, struct
 	return true;
 }
 
-_Static_assert(offsetof(struct cyrus_record, uid) == 0, "for order_u32()");
+static_assert(offsetof(struct cyrus_record, uid) == 0, "for order_u32()");
 
 bool cyrus_index_read(struct bytes file, struct bytes expunge, struct arena *a, struct cyrus_index *x,
                       struct fault *why)

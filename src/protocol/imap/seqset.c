@@ -62,7 +62,7 @@ bool seqset_parse(struct cursor *in, struct arena *a, size_t limit, struct seqse
 	return true;
 }
 
-_Static_assert(offsetof(struct seq_range, first) == 0, "for order_u32()");
+static_assert(offsetof(struct seq_range, first) == 0, "for order_u32()");
 
 void seqset_resolve(struct seqset *set, uint32_t max)
 {

@@ -33,7 +33,7 @@ bool sieve_fail_for_steps(struct sieve_state *r)
 
 bool sieve_reserve(struct sieve_state *r, size_t size)
 {
-	size += _Alignof(max_align_t);
+	size += alignof(max_align_t);
 	if (size > r->memory)
 		return sieve_fail(r, FAULT_LIMIT, "the script takes too much memory");
 	r->memory -= size;

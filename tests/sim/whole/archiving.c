@@ -9,7 +9,7 @@
 #include "store_stubs.h"
 #include "whole.h"
 
-_Static_assert(BUCKETS_MAX == MEMBERS_MAX, "each member may have a bucket");
+static_assert(BUCKETS_MAX == MEMBERS_MAX, "each member may have a bucket");
 
 /* ---- faults ---- */
 
@@ -234,11 +234,11 @@ bool archiving_report(const uint64_t counts[ARCHIVE_COUNTS])
 
 /* ---- functions that the linker wraps ---- */
 
-__typeof__(json_get_flag) __real_json_get_flag, __wrap_json_get_flag;
-__typeof__(store_make_stubs) __real_store_make_stubs, __wrap_store_make_stubs;
-__typeof__(store_walk_archived) __real_store_walk_archived, __wrap_store_walk_archived;
-__typeof__(archive_verify) __real_archive_verify, __wrap_archive_verify;
-__typeof__(archive_judge_header) __real_archive_judge_header, __wrap_archive_judge_header;
+typeof(json_get_flag) __real_json_get_flag, __wrap_json_get_flag;
+typeof(store_make_stubs) __real_store_make_stubs, __wrap_store_make_stubs;
+typeof(store_walk_archived) __real_store_walk_archived, __wrap_store_walk_archived;
+typeof(archive_verify) __real_archive_verify, __wrap_archive_verify;
+typeof(archive_judge_header) __real_archive_judge_header, __wrap_archive_judge_header;
 
 bool __wrap_json_get_flag(const json_t *record, const char *field)
 {

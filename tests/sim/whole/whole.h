@@ -11,7 +11,6 @@
 #ifndef ROOST_TESTS_WHOLE_H
 #define ROOST_TESTS_WHOLE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

@@ -362,7 +362,7 @@ static void many_problems_have_a_short_subject(void **state)
 static void missing_copies_belong_to_an_outage_only_without_a_second_member(void **state)
 {
 	struct health_host host = { .id = 2, .name = "two", .member_count = 1 };
-	__typeof__(*host.members) planned = { "a", "a2" };
+	typeof(*host.members) planned = { "a", "a2" };
 	struct health_daemon members[] = { { .name = "a1", .life = HEALTH_UP }, { .name = "a2", .life = HEALTH_UP } };
 	struct health_server server = { .name = "a", .in_sync = "a1", .members = members, .count = 2 };
 	struct health h = {

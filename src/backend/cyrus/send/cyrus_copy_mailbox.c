@@ -240,8 +240,8 @@ static void put_message_record(struct cyrus_copy *c, struct csync_writer *w, con
 	csync_close(w);
 }
 
-_Static_assert(offsetof(struct copied_message, uid) == 0, "for order_u32()");
-_Static_assert(offsetof(struct view_change, uid) == 0, "for order_u32()");
+static_assert(offsetof(struct copied_message, uid) == 0, "for order_u32()");
+static_assert(offsetof(struct view_change, uid) == 0, "for order_u32()");
 
 static void send_change(struct cyrus_copy *c, struct csync_writer *records, struct copied_mailbox *k,
                         const struct mailbox *m, const struct view_change *change)

@@ -4,7 +4,7 @@
 #define EDIT_MAX_CHANGES 10000 /* of one call, except that its first edit may need any number */
 #define EDIT_SPARE_ROUNDS 8    /* for changes that miss their messages because of other clients */
 
-_Static_assert(EMAIL_MILESTONES <= CALL_MAX_ACTIONS, "each milestone needs a place");
+static_assert(EMAIL_MILESTONES <= CALL_MAX_ACTIONS, "each milestone needs a place");
 
 static bool has_milestone(const struct email_edit *e, unsigned milestone)
 {

@@ -187,7 +187,7 @@ static bool is_milter_storing(const struct copy_service *s)
 }
 
 /* Other threads may still wait for Postfix or a server, so the exit handlers must not run. */
-static _Noreturn void stop_copy_service(struct copy_service *s)
+[[noreturn]] static void stop_copy_service(struct copy_service *s)
 {
 	const uint64_t end_ms = clock_mono_ms() + STOP_PATIENCE_MS;
 

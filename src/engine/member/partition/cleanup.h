@@ -7,8 +7,6 @@
 #ifndef ROOST_MEMBER_CLEANUP_H
 #define ROOST_MEMBER_CLEANUP_H
 
-#include <stdbool.h>
-
 struct member_partition;
 
 void cleanup_open(struct member_partition *p);

@@ -3,7 +3,6 @@
 #ifndef ROOST_MEMBER_ENTRY_REPAIR_H
 #define ROOST_MEMBER_ENTRY_REPAIR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
 #ifndef ROOST_MEMBER_JOURNAL_GAP_H
 #define ROOST_MEMBER_JOURNAL_GAP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct member_partition;

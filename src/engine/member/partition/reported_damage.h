@@ -3,8 +3,6 @@
 #ifndef ROOST_MEMBER_REPORTED_DAMAGE_H
 #define ROOST_MEMBER_REPORTED_DAMAGE_H
 
-#include <stdbool.h>
-
 struct member_partition;
 
 void reported_damage_open(struct member_partition *p);

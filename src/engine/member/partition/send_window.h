@@ -2,7 +2,6 @@
 #ifndef ROOST_MEMBER_SEND_WINDOW_H
 #define ROOST_MEMBER_SEND_WINDOW_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

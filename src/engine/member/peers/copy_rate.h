@@ -2,7 +2,6 @@
 #ifndef ROOST_MEMBER_COPY_RATE_H
 #define ROOST_MEMBER_COPY_RATE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct writer;

@@ -13,7 +13,7 @@
 #define AHEAD_MESSAGES 500
 #define AHEAD_BYTES (8u << 20)
 
-static _Thread_local atomic_bool *archive_wait_flag;
+static thread_local atomic_bool *archive_wait_flag;
 
 void body_show_archive_waits(atomic_bool *flag)
 {

@@ -10,7 +10,7 @@
 #include "store_core.h"
 #include "store_set.h"
 
-_Static_assert(BODY_BLOCK == ENTRY_BLOCK, "readers align their pieces with the blocks of entries");
+static_assert(BODY_BLOCK == ENTRY_BLOCK, "readers align their pieces with the blocks of entries");
 
 #define HEAD_EXPECTED 2048 /* bytes that are enough for most heads */
 

@@ -2,8 +2,6 @@
 #ifndef ROOST_STORE_KEYWORD_LIMITS_H
 #define ROOST_STORE_KEYWORD_LIMITS_H
 
-#include <stdbool.h>
-
 enum keyword_limit {
 	KEYWORD_LIMIT_OF_MAILBOX,
 	KEYWORD_LIMIT_OF_SLOTS,

@@ -3,7 +3,6 @@
 #ifndef ROOST_STORE_COMMON_NUMBER_SET_H
 #define ROOST_STORE_COMMON_NUMBER_SET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

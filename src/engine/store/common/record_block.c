@@ -7,7 +7,7 @@
 #define UNALIGNED_BITS_MAX 56
 #define VARINT_MAX 10
 
-_Static_assert(1 + 2 * RECORD_COLUMNS_MIN >= WORD - 1, "the first word must begin within the header");
+static_assert(1 + 2 * RECORD_COLUMNS_MIN >= WORD - 1, "the first word must begin within the header");
 
 /* Assign the next WIDTH bits after *BITS to C. */
 static inline void place_column(struct record_column *c, unsigned width, unsigned *bits)

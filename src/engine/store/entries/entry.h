@@ -282,8 +282,8 @@ struct entry {
 		struct entry_archive archive;
 	};
 };
-_Static_assert(sizeof(struct entry) == offsetof(struct entry, append) + sizeof(struct entry_append),
-               "the first member of the union must be the largest");
+static_assert(sizeof(struct entry) == offsetof(struct entry, append) + sizeof(struct entry_append),
+              "the first member of the union must be the largest");
 
 /* Append the head of E; the body is given beside it. */
 void entry_write(struct buffer *to, const struct entry *e);

@@ -10,7 +10,7 @@
 #include "index_usage.h"
 #include "sieve_records.h"
 
-_Static_assert(8 + 4 + 1 + ATTRIBUTE_USER_AND_NAME_MAX <= KV_KEY_MAX, "an attribute's key must fit");
+static_assert(8 + 4 + 1 + ATTRIBUTE_USER_AND_NAME_MAX <= KV_KEY_MAX, "an attribute's key must fit");
 
 size_t key_attributes(uint8_t to[KV_KEY_MAX], mailbox_id_t mailbox, uint32_t uid, struct bytes user)
 {

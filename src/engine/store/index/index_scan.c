@@ -4,7 +4,7 @@
 #include "index_tables.h"
 #include "kv_verify.h"
 
-_Static_assert(INDEX_SCAN_KEY > KV_KEY_MAX, "a start that is longer than any key must remain so");
+static_assert(INDEX_SCAN_KEY > KV_KEY_MAX, "a start that is longer than any key must remain so");
 
 void scan_begin(struct kv_txn *t, size_t table, struct bytes start, size_t prefix_length, struct index_scan *s_r)
 {

@@ -151,13 +151,13 @@ bool extent_read(struct bytes b, struct extent *e_r)
 
 size_t extent_seek_item(const struct extent *e, uint64_t key)
 {
-	_Static_assert(offsetof(struct extent_item, key) == 0, "for order_rank_u64()");
+	static_assert(offsetof(struct extent_item, key) == 0, "for order_rank_u64()");
 	return order_rank_u64(e->items, e->item_count, sizeof(*e->items), key);
 }
 
 size_t extent_seek_use(const struct extent *e, uint64_t key)
 {
-	_Static_assert(offsetof(struct extent_use, key) == 0, "for order_rank_u64()");
+	static_assert(offsetof(struct extent_use, key) == 0, "for order_rank_u64()");
 	return order_rank_u64(e->uses, e->use_count, sizeof(*e->uses), key);
 }
 

@@ -43,7 +43,7 @@ static void drop_sources(struct merge *m)
 
 static size_t count_changes_below(const struct pack_changes *c, uint64_t key)
 {
-	_Static_assert(offsetof(struct pack_change, key) == 0, "for order_rank_u64()");
+	static_assert(offsetof(struct pack_change, key) == 0, "for order_rank_u64()");
 	return order_rank_u64(c->at, c->count, sizeof(*c->at), key);
 }
 

@@ -201,7 +201,7 @@ static void add_to_listing(void *arg, const struct object_info *info)
 	l->at[l->count++].name = arena_str(g->arena, bytes_of(info->name));
 }
 
-_Static_assert(offsetof(struct object_info, name) == 0, "for order_string()");
+static_assert(offsetof(struct object_info, name) == 0, "for order_string()");
 
 bool repository_list(struct repository *r, const char *prefix, struct repository_listing *l_r, struct fault *why)
 {

@@ -56,7 +56,7 @@ static bool parse_staged(const char *name, struct staged_pack *pack_r)
 	return end == name + 33 && *end == '\0';
 }
 
-_Static_assert(offsetof(struct staged_pack, number) == 0, "for order_u64()");
+static_assert(offsetof(struct staged_pack, number) == 0, "for order_u64()");
 
 static bool find_earlier(struct pack_target *t, struct fault *why)
 {

@@ -225,7 +225,7 @@ static bool may_be_deleted_from(struct kv_txn *t, mailbox_id_t mailbox, struct b
 
 static mailbox_id_t mailbox_of_tree(void *arg, mailbox_id_t mailbox)
 {
-	_Static_assert(offsetof(struct parcel_place, id) == 0, "for order_rank_u64()");
+	static_assert(offsetof(struct parcel_place, id) == 0, "for order_rank_u64()");
 	const struct answer_filter *f = arg;
 	const struct parcel_source *p = f->source;
 	const size_t i = order_rank_u64(p->at.places, p->at.count, sizeof(*p->at.places), mailbox);

@@ -91,7 +91,7 @@ struct work {
 	void *arg;
 };
 
-static _Thread_local struct loop *current;
+static thread_local struct loop *current;
 static atomic_uint wanted_scratch_releases;
 
 uv_loop_t *loop_uv(struct loop *l)
@@ -539,7 +539,7 @@ void loop_post_behind_input(struct loop *l, loop_fn *fn, void *arg)
 
 static void work_run(uv_work_t *uv)
 {
-	static _Thread_local bool is_named;
+	static thread_local bool is_named;
 	struct work *w = LIST_OBJECT(uv, struct work, uv);
 
 	/* libuv's threads inherit the name of the loop that has started them. */

@@ -5,7 +5,6 @@
 #ifndef ROOST_NET_LOOP_H
 #define ROOST_NET_LOOP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

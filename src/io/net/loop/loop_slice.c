@@ -2,7 +2,6 @@
 #include "loop_slice.h"
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <time.h>
 
 #include "clock.h"
@@ -37,7 +36,7 @@ uint64_t loop_slice_ns(void)
 
 void loop_slice_spent(uint64_t ns)
 {
-	static _Thread_local uint64_t since_pause_ns;
+	static thread_local uint64_t since_pause_ns;
 
 	since_pause_ns += ns;
 	if (since_pause_ns < PAUSE_AFTER_NS)

@@ -8,7 +8,7 @@
 #define REQUEST_REVIEW_MS 1000
 #define REQUEST_BYTES_PER_MS 1000
 
-static _Thread_local struct {
+static thread_local struct {
 	struct list open;
 	struct timer *timer;
 	bool is_stopped;

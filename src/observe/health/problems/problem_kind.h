@@ -9,8 +9,6 @@
 #ifndef ROOST_HEALTH_PROBLEM_KIND_H
 #define ROOST_HEALTH_PROBLEM_KIND_H
 
-#include <stdbool.h>
-
 #define PROBLEM_MAX_TITLE 72 /* bytes; a title has at most 60 unless its subject would get fewer than 24 */
 
 enum problem_id {

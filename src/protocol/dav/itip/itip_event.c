@@ -128,7 +128,7 @@ static void read_part_times(struct itip_context *x, const struct vcomponent *cal
 		p->end = p->start + (vobject_value(c, "DTSTART").n == 8 ? ICAL_DAY : 0);
 }
 
-_Static_assert(offsetof(struct itip_attendee, key) == 0, "for order_u64()");
+static_assert(offsetof(struct itip_attendee, key) == 0, "for order_u64()");
 
 static void read_part_attendees(struct itip_context *x, struct itip_part *p)
 {

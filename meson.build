@@ -2,7 +2,7 @@ project('roost', 'c',
   version: '0.6.0',
   license: 'BSD-2-Clause',
   meson_version: '>=1.0.0',
-  default_options: ['warning_level=2', 'werror=true', 'buildtype=debugoptimized', 'b_ndebug=false', 'b_pie=true'])
+  default_options: ['c_std=gnu2x', 'warning_level=2', 'werror=true', 'buildtype=debugoptimized', 'b_ndebug=false', 'b_pie=true'])
 
 compiler = meson.get_compiler('c')
 if not compiler.version().version_compare(compiler.get_id() == 'gcc' ? '>=16' : '>=22')
@@ -23,8 +23,10 @@ if get_option('b_ndebug') != 'false'
   error('roost is built with its assertions only: leave b_ndebug at false')
 endif
 
-# Meson's option c_std knows this standard only since 1.4.
-add_project_arguments('-std=gnu23', language: 'c')
+# Before version 1.4, Meson knows C23 only as gnu2x. An existing build directory keeps its standard.
+if get_option('c_std') not in ['gnu2x', 'gnu23']
+  error('roost is written in C23, but this build is configured for ' + get_option('c_std') + '; run "make clean"')
+endif
 # Without this, GCC's "= { 0 }" clears only the first member of a union, and no padding. Clang clears both.
 add_project_arguments(compiler.get_supported_arguments('-fzero-init-padding-bits=all'), language: 'c')
 

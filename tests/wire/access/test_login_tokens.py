@@ -35,7 +35,7 @@ class Place:
         self.known = {}  # opaque tokens
         self.file = os.path.join(self.dir, "jwks.json")
         self.write_keys(*self.keys)
-        common = {"oauth_issuer": ISSUER, "oauth_audience": "web " + AUDIENCE, "oauth_scope": "email", "login_check_timeout_ms": "1500",
+        common = {"oauth_issuer": ISSUER, "oauth_audience": "web " + AUDIENCE, "oauth_scope": "email",
                   "oauth_discovery_url": ISSUER + "/.well-known/openid-configuration", **FAST}
         self.on_frontend = {**common, "oauth_jwks_url": self.issuer.url + "/jwks", "oauth_jwks_refresh_s": "1", "oauth_ca_file": self.issuer.ca,
                             "oauth_introspection_url": self.issuer.url + "/introspect", "oauth_client_id": "mail server",
@@ -414,7 +414,7 @@ def test_many_ask_a_silent_issuer(place):
         return crowd
     place.issuer.answers["/introspect"] = (None, "")
     try:
-        front, before = place.front(login_check_threads="2"), place.issuer.count("/introspect")
+        front, before = place.front(login_check_threads="2", login_check_timeout_ms="1500"), place.issuer.count("/introspect")
         crowd = crowd_at(front)
         assert [x.result(x.line()) for x in crowd] == ["busy"] * 30
         assert place.issuer.count("/introspect") - before <= 10, "logins that have waited too long are refused without asking"

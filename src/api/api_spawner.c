@@ -238,6 +238,8 @@ int api_spawner_main(void)
 			return 1;
 		handle_request_events(&s, events + 1);
 		if (events[0].revents != 0 && !accept_request(&s))
-			return 0;
+			break;
 	}
+	(void)signal(SIGCHLD, SIG_DFL); /* LeakSanitizer's check at the exit waits for a child of its own */
+	return 0;
 }

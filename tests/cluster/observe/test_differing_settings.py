@@ -1,4 +1,5 @@
 """The status names the keys on which daemons must agree and do not, and frontends that disagree about users bounce nothing."""
+import contextlib
 import json
 import re
 from pathlib import Path
@@ -7,6 +8,7 @@ from unittest import mock
 import pytest
 
 import host_records
+import registry
 import released
 from local import delivery_code
 from policy import ask_policy
@@ -190,7 +192,10 @@ def add_released_frontend(m, keys):
     """It has the keys that its own setup writes."""
     program = released.executable(released.LAST)
     with mock.patch.object(m, "rules_of", lambda role: rules_of(program, role) if m.separated else {}):
-        return m.add_frontend(keys, executable=program)
+        front = m.add_frontend(keys, executable=program)
+    with contextlib.closing(registry.connect(m)) as records:
+        wait_for(lambda: records.get(f"naming//{front.name}"), "the frontend has published its rules")
+    return front
 
 
 @pytest.mark.real_time

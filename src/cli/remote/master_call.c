@@ -2,6 +2,7 @@
 #include "master_call.h"
 
 #include "clock.h"
+#include "directory_link.h"
 #include "location.h"
 #include "master_wait.h"
 #include "names.h"
@@ -61,6 +62,7 @@ static void leave_master(struct master_call *r)
 {
 	masters_close(&r->masters);
 	r->masters = (struct masters){ 0 };
+	imap_client_free(&r->known_client);
 	r->client = NULL;
 }
 
@@ -77,6 +79,32 @@ void master_call_close(struct master_call *r)
 	arena_fini(&r->arena);
 }
 
+static void remember_members(struct known_members *known, const struct cluster *c, struct bytes server)
+{
+	const struct cluster_node *master = cluster_master(c, server);
+
+	known->count = known->master = 0;
+	for (size_t i = 0; i < c->member_count && known->count < MAX_KNOWN_MEMBERS; i++) {
+		const struct cluster_node *member = &c->members[i];
+
+		if (!location_same_server(bytes_of(member->server), server) || services_empty(&member->at))
+			continue;
+		if (member == master)
+			known->master = known->count;
+		known->at[known->count++] = member->at;
+	}
+}
+
+/* A call tries each known member once, and counts that in TRIED. Members that are not master refuse it. */
+static bool try_known_member(struct master_call *r, size_t *tried, struct fault *why)
+{
+	if (r->known == NULL || *tried >= r->known->count || directory_link_connection(directory_link_shared()) != 0)
+		return false;
+	++*tried;
+	r->client = r->known_client = imap_admin_new(r->config, &r->known->at[r->known->master], why);
+	return r->client != NULL;
+}
+
 /* R's client stays NULL, with WHY, while the server has no master. False: the directory has failed, or the
  * server is not worth waiting for. */
 static bool find_called_master(struct master_call *r, struct fault *why)
@@ -90,6 +118,8 @@ static bool find_called_master(struct master_call *r, struct fault *why)
 		return fault_set(why, FAULT_LIMIT, "%s has no INBOX", r->user);
 	server = location_of(location).server;
 	r->client = masters_client(&r->masters, server, why);
+	if (r->client != NULL && r->known != NULL)
+		remember_members(r->known, &r->masters.cluster, server);
 	return r->client != NULL || master_wait_is_allowed(server);
 }
 
@@ -138,10 +168,13 @@ static bool may_resend(struct master_call *r, struct fault *why)
 static bool deliver_master_call(struct master_call *r, struct bytes data, struct call_reply *reply, struct fault *why)
 {
 	uint64_t deadline = 0;
+	size_t tried = 0;
 
-	while (r->client != NULL || find_called_master(r, why)) {
+	while (r->client != NULL || try_known_member(r, &tried, why) || find_called_master(r, why)) {
 		if (r->client != NULL && send_call_once(r, data, reply, why))
 			return true;
+		if (r->known_client != NULL)
+			r->known->master = (r->known->master + 1) % r->known->count;
 		if (deadline == 0)
 			deadline = clock_mono_ms() + r->patience_ms;
 		if (!may_resend(r, why) || clock_mono_ms() >= deadline)

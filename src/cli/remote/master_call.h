@@ -6,6 +6,15 @@
 #include "call_wire.h"
 #include "masters.h"
 
+#define MAX_KNOWN_MEMBERS 8 /* as many as a server can have */
+
+/* The members of a server, as the directory has last listed them. */
+struct known_members {
+	struct services at[MAX_KNOWN_MEMBERS];
+	size_t count;
+	size_t master; /* the one to try first */
+};
+
 struct master_call {
 	const struct config *config;
 	const char *user;     /* as the account is called */
@@ -14,12 +23,16 @@ struct master_call {
 	bool is_missing;      /* the last call has failed because its object does not exist */
 	bool is_too_old;      /* it, or the opening, has failed because a daemon is of an earlier release */
 	struct arena arena;   /* the caller may use it too */
+	/* A caller that always calls one server may lend this. Calls keep it up to date, and try these members while
+	 * there is no connection to the directory. */
+	struct known_members *known;
 
 	/* Private. */
 	const char *root, *server;
 	struct call_head head;
 	struct masters masters;
-	struct imap_client *client; /* of MASTERS; NULL if that is not open */
+	struct imap_client *client; /* of MASTERS, or KNOWN_CLIENT; NULL if there is no connection */
+	struct imap_client *known_client;
 };
 
 /* Find the account of USER. The caller closes R in either case. */

@@ -11,7 +11,7 @@ import pytest
 from local import Lmtp
 from postfix_queue import PostfixQueue
 from queue_copies import CopyingHost, cluster, contents, new_id, queue_file
-from roost import Murder, http, metric, metrics_of, roost, wait_for
+from roost import Murder, http, metric, metrics_of, roost, send_signal, status, wait_for
 from wrong_clock import Clock
 
 LARGE = "\n".join(["x" * 900] * 700)  # two pieces
@@ -142,7 +142,45 @@ def test_mail_does_not_wait_for_a_missing_directory_and_is_copied_again_afterwar
         wait_for(lambda: contents(new) == contents(one), "each accepted message had a copy", 60)
 
 
-def test_messages_do_not_wait_for_a_missing_directory_one_after_another():
+def test_mail_gets_its_copy_without_the_directory():
+    """With two copies required, only a stored one lets the message pass."""
+    with cluster(queue_takeover_s=300, min_copies=2) as m:
+        one = m.host("one")
+        wait_for(lambda: one.status()["defers"], "the server has answered")
+        m.mupdate.kill()
+        wait_for(lambda: "peer.mupdate.lost" in one.log.read_text(), "the service has noticed")
+        one.receive()
+        m.mupdate.start()
+        one.stop()
+        new = m.host("new", "one")
+        wait_for(lambda: contents(new) == contents(one), "the message had a copy", 60)
+
+
+@pytest.mark.parametrize("former_master, min_copies", [("stopped", 1), ("replica", 2)])
+def test_the_service_finds_a_new_master_without_the_directory(former_master, min_copies):
+    """The role moves just before the directory stops, as in the reboot of a host that has both."""
+    with cluster(queue_takeover_s=300, min_copies=min_copies) as m:
+        one, former = m.host("one"), m.master()
+        one.receive()
+        send_signal(one.process.pid, signal.SIGSTOP)
+        former.stop()
+        master = wait_for(m.master, "the role has moved")
+        if former_master == "replica":
+            former.start()
+            assert m.wait_master() is master
+        else:
+            wait_for(lambda: status(master)["in_sync"] == master.name, "the master serves alone")
+        m.mupdate.kill()
+        send_signal(one.process.pid, signal.SIGCONT)
+        wait_for(lambda: "peer.mupdate.lost" in one.log.read_text(), "the service has noticed")
+        began = time.monotonic()
+        one.receive()
+        assert time.monotonic() - began < 4
+        m.mupdate.start()
+
+
+@pytest.mark.parametrize("master, limit_s", [("running", 4), ("lost", 26)])
+def test_messages_do_not_wait_for_a_missing_directory_one_after_another(master, limit_s):
     def seconds_to_receive():
         began = time.monotonic()
         one.receive()
@@ -150,9 +188,13 @@ def test_messages_do_not_wait_for_a_missing_directory_one_after_another():
 
     with cluster(queue_takeover_s=300) as m, concurrent.futures.ThreadPoolExecutor(8) as pool:
         one = m.host("one")
+        member = m.master()
         lose_directory_and_replica(m, one)
+        wait_for(lambda: "peer.mupdate.lost" in one.log.read_text(), "the service has noticed")
+        if master == "lost":
+            member.kill()
         waits = [pool.submit(seconds_to_receive) for _ in range(8)]
-        assert max(wait.result() for wait in waits) < 21
+        assert max(wait.result() for wait in waits) < limit_s
 
 
 def test_a_failing_keeper_does_not_keep_new_mail_from_its_copy_after_the_directory_has_returned():
@@ -162,8 +204,7 @@ def test_a_failing_keeper_does_not_keep_new_mail_from_its_copy_after_the_directo
         (one.dir / "maildrop").rmdir()
         (one.dir / "maildrop").symlink_to("maildrop")
         wait_for(lambda: "upkeep_error" in one.status(), "the queue cannot be scanned", 60)
-        for _ in range(4):  # each waits five seconds for the directory
-            one.receive(reply="y451 ")
+        one.receive(reply="y451 ")
         m.mupdate.start()
         replica.start()
         (one.dir / "incoming" / (queue_id := new_id())).write_bytes(queue_file(queue_id, ["pat@example.net"], has_sizes=False))

@@ -167,6 +167,7 @@ static bool send_beat(struct copy_service *s, bool is_leaving, struct fault *why
 	(void)pthread_mutex_lock(&s->lock);
 	json_decref(s->lost_queues);
 	s->lost_queues = copy_lost_queues(response);
+	s->members = s->called_members;
 	(void)pthread_mutex_unlock(&s->lock);
 	s->next_beat_ms = ok ? sent_ms + beat_pause_ms(s) : clock_mono_ms() + RETRY_PAUSE_MS;
 	json_decref(response);

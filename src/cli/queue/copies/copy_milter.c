@@ -38,15 +38,14 @@ static bool is_any_link_connecting(const struct copy_service *s)
 	return false;
 }
 
-/* With the lock held. The keeper's link outlasts the directory, but opening LINK would wait for that in vain. The
- * keeper's next successful test ends this state, so it does not apply while the keeper's rounds fail. */
-static bool is_opening_futile(const struct copy_service *s, const struct copy_link *link)
+/* With the lock held. A link that connects again starts from what the keeper knows. */
+static void update_link(const struct copy_service *s, struct copy_link *link)
 {
-	if (s->no_copies.since_ms == 0 || clock_mono_ms() < s->no_copies.since_ms + OUTAGE_PATIENCE_MS)
-		return false;
-	if (s->no_upkeep.since_ms != 0)
-		return false;
-	return needs_directory(s, link);
+	if (link->epoch != s->epoch) /* the former master's host may be silent */
+		master_call_choose_server(&link->call, config_string(s->config, "queue_copy_server"));
+	if (link->call.client == NULL)
+		link->members = s->members;
+	link->epoch = s->epoch;
 }
 
 /* With the lock held. The first free link is preferred, so that the others stay unopened. */
@@ -62,16 +61,10 @@ static struct copy_link *borrow_copy_link(struct copy_service *s, struct fault *
 		for (struct copy_link *link = s->links; link < s->links + COPY_LINKS; link++) {
 			if (link->is_used || !s->has_met_server)
 				continue;
-			if (is_opening_futile(s, link)) {
-				*why = s->no_copies.why;
-				return NULL;
-			}
 			link->is_connecting = needs_directory(s, link);
 			if (link->is_connecting && is_any_link_connecting(s))
 				continue;
-			if (link->epoch != s->epoch) /* the former master's host may be silent */
-				master_call_choose_server(&link->call, config_string(s->config, "queue_copy_server"));
-			link->epoch = s->epoch;
+			update_link(s, link);
 			link->is_used = true;
 			return link;
 		}

@@ -146,9 +146,11 @@ static void init_copy_service(struct copy_service *s, const struct config *confi
 	imap_admin_set_patience(MASTER_SILENCE_MS);
 	master_call_open_server(&s->call, config, server);
 	s->call.patience_ms = KEEPER_PATIENCE_MS;
+	s->call.known = &s->called_members;
 	for (size_t i = 0; i < COPY_LINKS; i++) {
 		master_call_open_server(&s->links[i].call, config, server);
 		s->links[i].call.patience_ms = MILTER_PATIENCE_MS;
+		s->links[i].call.known = &s->links[i].members;
 	}
 }
 

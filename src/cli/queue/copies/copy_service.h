@@ -49,7 +49,8 @@ struct copy_entry {
 
 struct copy_link {
 	struct master_call call;
-	uint64_t epoch; /* of the server when the link was last used */
+	struct known_members members; /* of CALL */
+	uint64_t epoch;               /* of the server when the link was last used */
 	bool is_used;
 	bool is_connecting; /* to the directory, when it was borrowed */
 };
@@ -95,10 +96,12 @@ struct copy_service {
 	struct copy_proof proof;
 	uint64_t probe_ms, proved_ms; /* of the last probe, or the start; of the last proof, or 0 */
 	struct copy_trouble no_proof;
-	json_t *lost_queues; /* copy_lost_queues() of the last beat */
+	json_t *lost_queues;          /* copy_lost_queues() of the last beat */
+	struct known_members members; /* as the keeper knew them at the last beat */
 
 	/* The keeper's. */
 	struct master_call call;
+	struct known_members called_members; /* of CALL */
 	uint64_t contact_ms; /* when the last call was sent that the master has answered; 0: none since the boot */
 	uint64_t takeover_ms, next_beat_ms, next_comparison_ms, next_test_ms;
 	int64_t server_lead_ms;     /* at most, of the server's clock before the monotonic one, at the last list */

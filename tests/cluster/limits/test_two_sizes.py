@@ -70,7 +70,9 @@ def measure(site, section, suspects=None):
 def growing_rows(site, section, small):
     """The daemons' periodic work counts for the rows during which it runs, so a cost must be too high in every attempt."""
     rows, suspects = list(batches(section)), None
-    for _ in range(ATTEMPTS):
+    for attempt in range(ATTEMPTS):
+        for _ in range(attempt):  # or attempts of equal length could all meet the same periodic work
+            site.settle()
         large = measure(site, section, suspects)
         suspects = [n for n in large if any(cost > small[n][unit] * allowed_factor(rows[n][0]) + SLACK[unit] for unit, cost in large[n].items())]
         print(*(f"suspect: {rows[n][0].text}: {small[n]}, and then {large[n]}\n" for n in suspects), sep="", end="")

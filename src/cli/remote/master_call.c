@@ -95,10 +95,20 @@ static void remember_members(struct known_members *known, const struct cluster *
 	}
 }
 
+/* The shared link connects only when it is needed, so the lack of a connection proves nothing. */
+static bool is_directory_down(const struct config *config)
+{
+	struct fault ignored;
+
+	return directory_link_connection(directory_link_shared()) == 0 && !directory_is_listening(config, &ignored);
+}
+
 /* A call tries each known member once, and counts that in TRIED. Members that are not master refuse it. */
 static bool try_known_member(struct master_call *r, size_t *tried, struct fault *why)
 {
-	if (r->known == NULL || *tried >= r->known->count || directory_link_connection(directory_link_shared()) != 0)
+	if (r->known == NULL || *tried >= r->known->count)
+		return false;
+	if (*tried == 0 && !is_directory_down(r->config))
 		return false;
 	++*tried;
 	r->client = r->known_client = imap_admin_new(r->config, &r->known->at[r->known->master], why);

@@ -24,7 +24,7 @@ struct master_call {
 	bool is_too_old;      /* it, or the opening, has failed because a daemon is of an earlier release */
 	struct arena arena;   /* the caller may use it too */
 	/* A caller that always calls one server may lend this. Calls keep it up to date, and try these members while
-	 * there is no connection to the directory. */
+	 * no mupdate server accepts a connection. */
 	struct known_members *known;
 
 	/* Private. */

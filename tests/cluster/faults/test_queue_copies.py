@@ -179,6 +179,24 @@ def test_the_service_finds_a_new_master_without_the_directory(former_master, min
         m.mupdate.start()
 
 
+def test_the_service_asks_a_directory_that_has_returned():
+    """The members that it remembers may no longer include the master."""
+    def connections():
+        return one.log.read_text().count("peer.mupdate.connected")
+
+    with cluster(queue_takeover_s=300) as m:
+        one = m.host("one")
+        one.receive()
+        m.mupdate.kill()
+        wait_for(lambda: "peer.mupdate.lost" in one.log.read_text(), "the service has noticed")
+        m.mupdate.start()
+        former, before = m.wait_master(), connections()
+        former.stop()
+        wait_for(m.master, "the role has moved")
+        one.receive()
+        assert connections() > before
+
+
 @pytest.mark.parametrize("master, limit_s", [("running", 4), ("lost", 26)])
 def test_messages_do_not_wait_for_a_missing_directory_one_after_another(master, limit_s):
     def seconds_to_receive():

@@ -37,6 +37,14 @@ def promote(m, member, timeout=30):
     wait_for(lambda: re.findall(r"driver\.serving\.(\w+)", member.text())[-1:] == ["began"], f"{member.name} serves")
 
 
+def restart_if_it_has_given_up(m, member):
+    """If the stalled thread holds a lock that the writer needs, the member takes that for a hanging disk, and exits."""
+    if "driver.journal.hangs" in member.text()[member.said:]:
+        m.expect_event("driver.journal.hangs")
+        assert member.process.wait(30) == 1
+        member.start()
+
+
 def reuse_name(m, first, second, threads, step, is_rename):
     """Returns whether the first member has done its part before it stalled."""
     def is_done():
@@ -54,6 +62,7 @@ def reuse_name(m, first, second, threads, step, is_rename):
         append(admin, f"user/{name}", "new")
         with contextlib.suppress(AssertionError, TimeoutError):  # the loop may hold a lock that keeps the member from returning
             promote(m, first, timeout=2)
+    restart_if_it_has_given_up(m, first)
     promote(m, first)
     wait_for(lambda: status(first)["has_applied_changes"] and m.is_master(first.name), "the first member has caught up")
     assert "MESSAGES 1" in must(admin_at(m, first), f"STATUS user/{name} (MESSAGES)")[0]

@@ -338,6 +338,15 @@ static bool on_loop_spins(void *arg)
 	return !b->role->is_stopping && d != NULL && member_has_successor(d);
 }
 
+static void on_loop_lags(void *arg)
+{
+	struct backend *b = arg;
+	struct local_member *member = atomic_load(&b->local_member);
+
+	if (member != NULL)
+		member_note_lag(member);
+}
+
 static bool is_only_member(void *arg)
 {
 	const struct backend *b = arg;
@@ -349,7 +358,11 @@ static bool is_only_member(void *arg)
 static void started(void *arg)
 {
 	static const struct loop_watch_events watch_events = {
-		.hangs = on_loop_hangs, .spins = on_loop_spins, .spin_ms = SPIN_MS, .may_be_late = is_only_member
+		.hangs = on_loop_hangs,
+		.spins = on_loop_spins,
+		.spin_ms = SPIN_MS,
+		.lags = on_loop_lags,
+		.may_be_late = is_only_member,
 	};
 	struct backend *b = arg;
 	const char *key = config_string(b->cfg, "imap_listen") != NULL ? "imap_listen" : "imaps_listen";

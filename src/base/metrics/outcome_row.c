@@ -17,7 +17,7 @@
 
 static uint32_t late_after_ms(bool is_bulk)
 {
-	return is_bulk ? 10000 : 2000;
+	return is_bulk ? 5 * OUTCOME_LATE_MS : OUTCOME_LATE_MS;
 }
 
 /* All kinds of failure are equally bad. */

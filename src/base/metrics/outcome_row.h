@@ -10,6 +10,7 @@
 
 #define OUTCOME_USERS 128
 #define OUTCOME_PERIODS 6
+#define OUTCOME_LATE_MS 2000
 
 enum outcome {
 	OUTCOME_SERVED,

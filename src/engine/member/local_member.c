@@ -38,6 +38,11 @@ bool member_has_successor(const struct local_member *m)
 	return atomic_load(&m->writers[0]->has_successor);
 }
 
+void member_note_lag(struct local_member *m)
+{
+	atomic_store(&m->lagged_ms, clock_mono_ms());
+}
+
 bool member_is_ready(const struct local_member *m)
 {
 	for (size_t i = 0; i < m->count; i++) {

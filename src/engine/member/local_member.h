@@ -100,6 +100,8 @@ bool member_is_ending(const struct local_member *m);
 bool member_may_serve(const struct local_member *m);
 /* Whether another member could take over at once. Any thread. */
 bool member_has_successor(const struct local_member *m);
+/* A loop that serves clients is late, so this host may be overloaded. Any thread. */
+void member_note_lag(struct local_member *m);
 /* Whether each partition either serves or follows a master. Any thread. */
 bool member_is_ready(const struct local_member *m);
 /* The same, and none of them serves. Any thread. */

@@ -40,10 +40,11 @@ struct local_member {
 	uint64_t promotion_due_ms; /* and when it is promoted although the owner is not ready; 0: there is none */
 
 	/* For other threads. */
-	atomic_uint_fast64_t tenure; /* from 1; it rises before a writer begins or ceases to serve */
-	atomic_bool has_left;        /* member_leave() */
-	atomic_bool is_established;  /* see member_owes_first_report() */
-	atomic_bool is_ending;       /* the process */
+	atomic_uint_fast64_t tenure;    /* from 1; it rises before a writer begins or ceases to serve */
+	atomic_uint_fast64_t lagged_ms; /* member_note_lag() */
+	atomic_bool has_left;           /* member_leave() */
+	atomic_bool is_established;     /* see member_owes_first_report() */
+	atomic_bool is_ending;          /* the process */
 	pthread_mutex_t lock;
 	struct conversion_turn conversion_turn; /* under the lock */
 	struct copy_pace pace;                  /* under the lock */

@@ -52,6 +52,7 @@ static struct relief_facts gather_relief_facts(struct local_member *m)
 	struct relief_facts x = { .now_ms = clock_mono_ms(),
 		                  .lease_ms = config_number(m->o.config, "lease_ms"),
 		                  .self = first->self,
+		                  .lagged_ms = atomic_load(&m->lagged_ms),
 		                  .could_take_over = config_switch(m->o.config, "failover_if_unserved") &&
 		                                     member_has_joined(m) && m->departure.began_ms == 0 &&
 		                                     replica_follows_begun_term(first->core),

@@ -9,6 +9,8 @@
 #define RELIEF_VOTE_MS 7000
 #define RELIEF_OBJECTION_MS 800 /* for the other frontends to answer the first complaint */
 #define RELIEF_SLOW_SYNC_MS 1000
+#define RELIEF_LAG_MEMORY_MS 10000
+#define RELIEF_LAG_PATIENCE_MS 10000 /* the role still moves before the clients' 30 s have passed */
 #define RELIEF_HAND_OVER_MS 1500
 #define RELIEF_ASYNC_HAND_OVER_MS 12000 /* a takeover without the master leaves mail to be salvaged */
 #define RELIEF_ATTEMPT_MS 30000
@@ -40,17 +42,20 @@ bool relief_is_under_way(const struct relief *r, uint64_t now_ms)
 
 static void add_relief_vote(struct relief *r, const struct relief_complaint *c, uint64_t now_ms)
 {
-	bool continues_series = false;
+	bool continues_series = false, has_objection_expired = false;
 	size_t kept = 0;
 
 	for (size_t i = 0; i < r->vote_count; i++) {
-		if (now_ms >= r->votes[i].at_ms + RELIEF_VOTE_MS)
+		if (now_ms >= r->votes[i].at_ms + RELIEF_VOTE_MS) {
+			has_objection_expired |= r->votes[i].c.stance == RELIEF_OBJECTS;
 			continue;
+		}
 		continues_series = true;
 		if (r->votes[i].c.frontend != c->frontend)
 			r->votes[kept++] = r->votes[i];
 	}
-	if (!continues_series)
+	/* An objection only answers a complaint, so its frontend needs the time to repeat it. */
+	if (!continues_series || has_objection_expired)
 		r->first_vote_ms = now_ms;
 	r->vote_count = kept + 1;
 	r->votes = must_realloc(r->votes, r->vote_count, sizeof(*r->votes));
@@ -107,6 +112,14 @@ static uint64_t hand_over_patience_ms(const struct relief_complaint *c, const st
 	return c->is_silent ? MAX(ms + 5500, 10 * x->lease_ms) - 5500 : ms;
 }
 
+/* The hosts may share an overload, in which one long turn of the master's loop looks like a hang. */
+static bool waits_because_of_lag(const struct relief *r, const struct relief_facts *x)
+{
+	if (x->lagged_ms == 0 || x->now_ms >= x->lagged_ms + RELIEF_LAG_MEMORY_MS)
+		return false;
+	return x->now_ms < r->first_majority_ms + RELIEF_LAG_PATIENCE_MS;
+}
+
 enum relief_step relief_note_complaint(struct relief *r, const struct relief_complaint *c, const struct relief_facts *x)
 {
 	const uint64_t patience_ms = hand_over_patience_ms(c, x);
@@ -116,11 +129,13 @@ enum relief_step relief_note_complaint(struct relief *r, const struct relief_com
 	if (c->stance != RELIEF_COMPLAINS || !has_majority(r, c, x->now_ms))
 		return RELIEF_WAIT;
 	r->moves = unforgiven_moves(r, x->now_ms);
+	if (x->now_ms >= r->majority_ms + RELIEF_VOTE_MS)
+		r->first_majority_ms = x->now_ms;
 	r->majority_ms = x->now_ms;
 	r->was_futile = r->was_futile || (r->moves > 0 && x->now_ms < r->moved_ms + RELIEF_FUTILE_MS);
 	if (c->partner != x->self || !x->could_take_over || relief_wait_ms(r, x->now_ms) > 0)
 		return RELIEF_WAIT;
-	if (x->shares_cause || (c->is_silent && has_slow_disk))
+	if (x->shares_cause || (c->is_silent && has_slow_disk) || waits_because_of_lag(r, x))
 		return RELIEF_WAIT;
 	if (r->asked_ms == 0 || x->now_ms >= r->asked_ms + patience_ms + RELIEF_ATTEMPT_MS) {
 		r->asked_ms = x->now_ms;

@@ -31,8 +31,9 @@ struct relief {
 	uint64_t first_vote_ms; /* of the present series */
 	uint64_t epoch;
 	int master;
-	uint64_t majority_ms; /* when the complaints have last had a majority */
-	uint64_t asked_ms;    /* for a hand-over, in this epoch */
+	uint64_t first_majority_ms; /* of the present series of majorities */
+	uint64_t majority_ms;       /* when the complaints have last had a majority */
+	uint64_t asked_ms;          /* for a hand-over, in this epoch */
 	bool has_forced;
 	unsigned moves; /* recent ones */
 	uint64_t moved_ms;
@@ -44,8 +45,9 @@ struct relief_facts {
 	size_t self;
 	bool could_take_over;
 	bool is_async;
-	bool shares_cause; /* this member would fail those requests too */
-	uint64_t sync_ms;  /* of this member's slowest disk: its last syncs, or the running one */
+	bool shares_cause;  /* this member would fail those requests too */
+	uint64_t sync_ms;   /* of this member's slowest disk: its last syncs, or the running one */
+	uint64_t lagged_ms; /* when one of its loops for clients was last late, or 0 */
 };
 
 enum relief_step {

@@ -49,6 +49,7 @@ struct look {
 	struct conn *conn;
 	char server[LOCATIONS_SERVER_MAX], address[LOCATIONS_ADDRESS_MAX];
 	struct imap_login login;
+	uint64_t began_ms;
 	bool has_greeted, is_shed, has_sent_clock, is_done;
 	const char *refusal; /* why the login failed */
 };
@@ -253,7 +254,10 @@ static void on_input(struct conn *conn, void *arg)
 		const char *why = NULL;
 		const enum imap_login_result result = l->has_sent_clock ? IMAP_LOGIN_DONE
 		                                                        : imap_login_read(&l->login, conn, &why);
+		const struct frontend *fe = l->known->owner->fe;
 
+		if (result != IMAP_LOGIN_FAILED)
+			outcomes_note_step(fe->outcomes, l->server, loop_now_ms(fe->home) - l->began_ms);
 		go_on(l, result, why);
 	}
 }
@@ -314,6 +318,7 @@ static void try_look(void *arg)
 	}
 	l = must_calloc(1, sizeof(*l));
 	l->known = k;
+	l->began_ms = loop_now_ms(c->fe->home);
 	(void)snprintf(l->address, sizeof(l->address), "%s", address);
 	(void)snprintf(l->server, sizeof(l->server), "%s", k->name);
 	l->login = frontend_imap_login(c->fe, l->server, l->address, "");

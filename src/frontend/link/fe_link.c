@@ -241,9 +241,12 @@ static void link_on_ready(struct conn *c, void *arg)
 static void link_on_input(struct conn *c, void *arg)
 {
 	struct fe_link *l = arg;
+	const bool was_ready = l->state == LINK_READY;
 
 	while (!l->is_ended && l->protocol->read(l))
 		;
+	if (!was_ready && !l->is_ended)
+		outcomes_note_step(l->shard->fe->outcomes, l->server, loop_now_ms(l->shard->loop) - l->dialed_ms);
 }
 
 static void link_on_drained(struct conn *c, void *arg)
@@ -317,6 +320,7 @@ void *fe_link_dial(const struct fe_link_protocol *protocol, struct fe_shard *sha
 	l->address = place_string(&strings, address);
 	l->user = place_string(&strings, user);
 	l->position.wants_causes = true;
+	l->dialed_ms = loop_now_ms(shard->loop);
 	l->timeout_ms = protocol->login_ms;
 	list_push(&shard->links, &l->in_shard);
 	l->conn = conn_dial(shard->loop, address, NULL, LINK_DIAL_MS, &events, l);

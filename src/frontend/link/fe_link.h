@@ -43,6 +43,7 @@ struct fe_link {
 	struct conn *conn;
 	const char *server, *address, *user;
 	uint64_t ticket;                 /* for USER (ticket_store.h); 0: the link logs in with proxy_password */
+	uint64_t dialed_ms;              /* by the loop's clock */
 	struct sasl_client *sasl;        /* during the login */
 	char *initial;                   /* owned; a deferred initial response, as it is sent */
 	struct position_sender position; /* the protocol notes whether the backend offers it */

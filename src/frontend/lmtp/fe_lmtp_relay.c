@@ -25,6 +25,7 @@ struct running_relay {
 	struct buffer wire;
 	struct lmtp_lease lease;
 	struct timer *timer;
+	uint64_t began_ms;
 	bool has_begun;
 	unsigned replies;
 };
@@ -56,6 +57,7 @@ static void send_relay_envelope(void *arg)
 static void read_relay_reply(void *arg, const struct lmtp_reply *reply)
 {
 	struct running_relay *r = arg;
+	const struct fe_shard *sh = r->base.shard;
 	const unsigned step = r->replies++;
 	char why[256];
 
@@ -64,11 +66,13 @@ static void read_relay_reply(void *arg, const struct lmtp_reply *reply)
 		               BYTES_FMT(bytes_sub(reply->text, 0, 200)));
 		r->relay.is_shed = reply->code == 452;
 		end_relay(r, why);
-	} else if (step == RELAY_DATA) {
-		conn_write(r->lease.link->base.conn, buffer_bytes(&r->wire));
-	} else if (step == (r->lease.link->has.probe ? RELAY_MESSAGE : RELAY_RCPT_OR_RSET)) {
-		end_relay(r, NULL);
+		return;
 	}
+	outcomes_note_step(sh->fe->outcomes, r->relay.server, loop_now_ms(sh->loop) - r->began_ms);
+	if (step == RELAY_DATA)
+		conn_write(r->lease.link->base.conn, buffer_bytes(&r->wire));
+	else if (step == (r->lease.link->has.probe ? RELAY_MESSAGE : RELAY_RCPT_OR_RSET))
+		end_relay(r, NULL);
 }
 
 static void relay_link_lost(void *arg, enum master_end end, const char *why)
@@ -120,6 +124,7 @@ void lmtp_relay_begin(struct fe_shard *sh, const struct lmtp_relay *relay, struc
 	r->base = (struct fe_session){ .shard = sh, .class = &relay_class };
 	list_push(&sh->sessions, &r->base.in_shard);
 	r->relay = *relay;
+	r->began_ms = loop_now_ms(sh->loop);
 	lmtp_data_write(&r->wire, message);
 	r->timer = timer_new(sh->loop, on_relay_timer, r);
 	timer_start(r->timer, 0, 0);

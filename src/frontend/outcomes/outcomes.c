@@ -84,10 +84,20 @@ void outcomes_reset(struct outcomes *o, struct bytes server, bool exists)
 	s->has_changed = s->has_changed || s->probes[TRAFFIC_IMAP].ended_ms != 0;
 	s->term_ms = clock_mono_ms();
 	memset(s->probes, 0, sizeof(s->probes));
+	s->step_ms = 0;
 	s->received.kinds = 0;
 	for (enum traffic_kind kind = 0; kind < TRAFFIC_KINDS; kind++)
 		outcomes_reset_row(s->rows[kind]);
 	outcomes_end_complaint(s);
+	(void)pthread_mutex_unlock(&o->lock);
+}
+
+void outcomes_note_step(struct outcomes *o, const char *server, uint64_t elapsed_ms)
+{
+	if (elapsed_ms <= OUTCOME_LATE_MS)
+		return;
+	(void)pthread_mutex_lock(&o->lock);
+	outcomes_server(o, bytes_of(server))->step_ms = clock_mono_ms();
 	(void)pthread_mutex_unlock(&o->lock);
 }
 

@@ -48,6 +48,8 @@ void outcomes_note_complaint(struct outcomes *o, const struct complaint *c);
 struct shared_outcomes *outcomes_row(struct outcomes *o, const char *server, enum traffic_kind kind);
 /* BEGAN_MS identifies the probe, so that the result from a former master is ignored. */
 void outcomes_note_delivery(struct outcomes *o, const char *server, uint64_t began_ms, struct probe_result result);
+/* SERVER's master has accepted a step of a login or a probe that has lasted for ELAPSED_MS. */
+void outcomes_note_step(struct outcomes *o, const char *server, uint64_t elapsed_ms);
 /* There is a reason to probe SERVER soon. */
 void outcomes_doubt(struct outcomes *o, struct bytes server);
 /* Somebody asks for the status, so old probes are repeated. */

@@ -17,6 +17,8 @@
 #define COMPLAINT_CURRENT_MS 7000
 /* Connections may still be stalled for this long after a fault of the network has ended. */
 #define LINK_SUSPECT_MS 30000
+#define RECENT_STEP_MS 5000
+#define MAX_ADVANCING_MS 20000 /* the role still moves before the clients' 30 s have passed */
 
 static_assert(TRAFFIC_IMAP == 0 && TRAFFIC_LMTP == 1 && TRAFFIC_HTTP == 4, "complaints carry these numbers");
 
@@ -217,8 +219,21 @@ static void consider_abstention(struct server_outcomes *s, uint64_t now_ms)
 	continue_complaint(s, &c, "", now_ms);
 }
 
+/* A login or a probe has several round trips, so an overload can make them all overdue before its first late answer.
+ * Their steps excuse the master only early in the trouble, because a lossy link also lets some steps through. */
+static bool is_advancing(const struct server_outcomes *s, uint64_t trouble_began_ms, uint64_t now_ms)
+{
+	if (s->step_ms == 0 || now_ms >= s->step_ms + RECENT_STEP_MS)
+		return false;
+	if (is_complaint_current(s, now_ms))
+		trouble_began_ms = MIN(trouble_began_ms, s->received.since_ms);
+	return now_ms < trouble_began_ms + MAX_ADVANCING_MS;
+}
+
 static bool serves_users(struct server_outcomes *s, uint64_t now_ms)
 {
+	if (is_advancing(s, s->received.since_ms, now_ms))
+		return true;
 	for (enum traffic_kind kind = 0; kind < TRAFFIC_KINDS; kind++) {
 		if (has_served(s->rows[kind], OUTCOME_GROUP_ALL, s->received.since_ms, now_ms))
 			return true;
@@ -287,9 +302,13 @@ static void add_row_trouble(struct server_outcomes *s, enum traffic_kind kind, s
 
 static bool is_excused(const struct server_outcomes *s, const struct server_trouble *t, uint64_t now_ms)
 {
+	const uint64_t began_ms = t->kinds != 0 ? t->since_ms : now_ms;
+
 	if (is_login_process(s->owner->fe->config) || outcomes_has_hung_loop(s->owner, now_ms))
 		return true;
-	if (t->is_shedding || (t->is_overloaded && !t->is_broken))
+	if (t->is_shedding)
+		return true;
+	if (!t->is_broken && (t->is_overloaded || is_advancing(s, began_ms, now_ms)))
 		return true;
 	return may_have_wrong_password(s);
 }

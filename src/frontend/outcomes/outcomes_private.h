@@ -50,6 +50,7 @@ struct server_outcomes {
 	bool exists;
 	uint64_t trial_ms; /* when a delivery was last let through although it was hopeless */
 	uint64_t term_ms;  /* when the term began, as far as this process knows */
+	uint64_t step_ms;  /* when a late login or probe has last advanced in this term, or 0 */
 	bool has_changed;  /* it is not the first one */
 	bool has_trouble;  /* it is reviewed frequently; only the home loop writes this */
 

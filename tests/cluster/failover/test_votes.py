@@ -44,6 +44,11 @@ def defer_large_mail(cluster):
     reload(cluster.master("backenda"), maxmessagesize=20000)
 
 
+def slow_round_trips(master):
+    """Each takes 2.5 s, as when a turn of an overloaded loop is that long."""
+    return schedule.faults(f"freeze,backend:{master.name}/loop*,2500,5", f"delay,frontend:*,backend:{master.name},100")
+
+
 def assert_role_stays(cluster, seconds=60):
     time.sleep(seconds)
     assert moves(cluster) == 0 and "frontend.server.unserved" in cluster.frontends[0].text()
@@ -117,6 +122,34 @@ def test_overload_everywhere_moves_nothing(fault):
         with traffic(cluster.frontends[:1]), schedule.faults(fault):
             time.sleep(120)
         assert moves(cluster) == 0
+
+
+@pytest.mark.parametrize("frontends", [1, 3])
+def test_an_overload_moves_nothing_before_its_first_late_answer(frontends):
+    """The partner is quick, because it has no clients yet."""
+    with site(frontends=frontends) as cluster:
+        with slow_round_trips(cluster.master("backenda")), traffic(cluster.frontends[:1], requests=[read]):
+            time.sleep(60)
+            assert moves(cluster) == 0 and row(cluster.frontends[0], "imap")["late"] > 0
+
+
+@pytest.mark.parametrize("frontends", [1, 3])
+def test_a_master_that_only_lets_logins_advance_is_replaced(frontends):
+    with site(frontends=frontends) as cluster:
+        master = cluster.master("backenda")
+        defer_large_mail(cluster)
+        with slow_round_trips(master), traffic(cluster.frontends[:1], requests=[receive_large]):
+            until_empty(lambda: moves(cluster) != 1, "the role moves", 30)
+
+
+@pytest.mark.parametrize("seconds, expected", [(10, 0), (25, 1)])
+def test_a_partner_whose_threads_lag_gives_the_master_more_time(seconds, expected):
+    with site() as cluster:
+        master = cluster.master("backenda")
+        faults = f"mute,backend:{master.name},frontend:*", f"freeze,backend:{partner_of(cluster, master).name}/loop*,450,1"
+        with traffic(cluster.frontends), schedule.faults(*faults):
+            time.sleep(seconds)
+        assert moves(cluster) == expected and "frontend.server.unserved" in cluster.frontends[0].text()
 
 
 def test_requests_that_wait_for_the_directory_move_nothing():

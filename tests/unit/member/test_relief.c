@@ -111,6 +111,35 @@ static void probes_alone_do_not_outvote_a_frontend_with_users(void **state)
 	assert_int_equal(await_step(RELIEF_ASK, 2, 9), 2);
 }
 
+static void an_expired_objection_can_be_repeated(void **state)
+{
+	const struct relief_complaint objection = { .frontend = 2, .frontends = 3, .stance = RELIEF_OBJECTS };
+
+	complaint.frontends = 3;
+	complaint.is_only_of_probes = true;
+	(void)relief_note_complaint(&members[complaint.partner], &objection, &facts);
+	assert_int_equal(await_step(RELIEF_ASK, 2, 1), 0);
+	facts.now_ms += 5500;
+	assert_int_equal(await_step(RELIEF_ASK, 2, 9), 2);
+}
+
+static void a_lagging_partner_waits_for_ten_seconds(void **state)
+{
+	for (int trouble = 0; trouble < 2; trouble++) {
+		unsigned seconds = 0;
+
+		do {
+			facts.lagged_ms = facts.now_ms;
+			seconds++;
+		} while (seconds < 60 && await_step(RELIEF_ASK, 1, 1) == 0);
+		assert_int_equal(seconds, 11);
+		move_role();
+		facts.now_ms += 3600000;
+	}
+	facts.lagged_ms = facts.now_ms - 5000;
+	assert_int_equal(await_step(RELIEF_ASK, 1, 60), 5);
+}
+
 static void futile_moves_become_rare_and_are_forgiven(void **state)
 {
 	assert_int_equal(await_step(RELIEF_ASK, 1, 1), 1);
@@ -157,6 +186,8 @@ int main(void)
 		cmocka_unit_test_setup(more_than_half_of_the_frontends_must_agree, start_pair),
 		cmocka_unit_test_setup(only_fresh_and_fitting_abstentions_count, start_pair),
 		cmocka_unit_test_setup(probes_alone_do_not_outvote_a_frontend_with_users, start_pair),
+		cmocka_unit_test_setup(an_expired_objection_can_be_repeated, start_pair),
+		cmocka_unit_test_setup(a_lagging_partner_waits_for_ten_seconds, start_pair),
 		cmocka_unit_test_setup(futile_moves_become_rare_and_are_forgiven, start_pair),
 		cmocka_unit_test_setup(other_failovers_do_not_count, start_pair),
 		cmocka_unit_test_setup(a_partner_that_may_be_the_cause_holds_back, start_pair),

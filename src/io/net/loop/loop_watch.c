@@ -9,18 +9,21 @@
 #include <time.h>
 
 #include "alloc.h"
+#include "clock.h"
 #include "loop_beat.h"
 #include "loop_private.h"
 
 #define LOOKS 10
 #define RELAXED_LOOKS (LOOKS / 2) /* that one look replaces */
 #define BUSY_PERCENT 1            /* of the time between two looks; low, as the machine may be overloaded */
+#define LAG_MS 200
 
 struct watched {
 	atomic_bool is_taken;
-	unsigned looks;    /* since it was sent or the thread was last busy */
-	uint64_t cpu_ns;   /* the thread's processor time at the last look */
-	uint64_t spent_ns; /* of it since the message was sent */
+	uint64_t sent_ms, taken_ms; /* the loop sets the second before IS_TAKEN */
+	unsigned looks;             /* since it was sent or the thread was last busy */
+	uint64_t cpu_ns;            /* the thread's processor time at the last look */
+	uint64_t spent_ns;          /* of it since the message was sent */
 };
 
 struct loop_watch {
@@ -35,7 +38,10 @@ struct loop_watch {
 
 static void take(void *arg)
 {
-	atomic_store(&((struct watched *)arg)->is_taken, true);
+	struct watched *l = arg;
+
+	l->taken_ms = clock_mono_ms();
+	atomic_store(&l->is_taken, true);
 }
 
 /* The processor time that THREAD has used since the last look. */
@@ -53,7 +59,7 @@ static uint64_t take_cpu_ns(struct watched *l, pthread_t thread)
 static void look(void *arg)
 {
 	struct loop_watch *w = arg;
-	bool hangs = false, have_answered = true;
+	bool hangs = false, lags = false, have_answered = true;
 
 	for (size_t i = 0; i < w->loops->count; i++) {
 		struct watched *l = &w->of[i];
@@ -61,6 +67,8 @@ static void look(void *arg)
 		const uint64_t used_ns = take_cpu_ns(l, thread);
 
 		if (atomic_exchange(&l->is_taken, false)) {
+			lags |= l->taken_ms >= l->sent_ms + LAG_MS;
+			l->sent_ms = clock_mono_ms();
 			l->looks = 0;
 			l->spent_ns = 0;
 			loop_post(w->loops->at[i], take, l);
@@ -86,6 +94,8 @@ static void look(void *arg)
 		timer_start_on_beat(w->timer, loop_current(), RELAXED_LOOKS * w->look_ms);
 	else if (w->timer != NULL)
 		timer_start(w->timer, w->look_ms, 0);
+	if (lags && w->events->lags != NULL)
+		w->events->lags(w->arg);
 	if (hangs)
 		w->events->hangs(w->arg);
 }

@@ -13,6 +13,8 @@ struct loop_watch_events {
 	/* A loop has used SPIN_MS of processor time without turning. True: abort the process on that loop's thread. */
 	bool (*spins)(void *arg);
 	uint64_t spin_ms;
+	/* Optional. A loop has needed 200 ms or more to receive the watch's last message. */
+	loop_fn *lags;
 	/* Optional. True: a report would only be logged, so it may come half the patience later. */
 	bool (*may_be_late)(void *arg);
 };

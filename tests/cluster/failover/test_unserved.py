@@ -82,8 +82,7 @@ def test_an_idle_site_writes_nothing_and_still_notices():
 
 @pytest.mark.parametrize("fault, frontends, seconds", [
     ("mute,frontend:frontend1,MASTER", 2, 60), ("mute,backend:*,frontend:*", 1, 60),
-    ("disk,backend:*/*,3000", 1, 600), ("disk,backend:*/*,9000", 1, 90), ("disk,REPLICA/*,9000", 1, 90), ("stuck,REPLICA/flusher", 1, 60),
-    ("slow,backend:*/loop*,1500", 1, 600)])
+    ("disk,backend:*/*,3000", 1, 600), ("disk,backend:*/*,9000", 1, 90), ("disk,REPLICA/*,9000", 1, 90), ("stuck,REPLICA/flusher", 1, 60)])
 def test_nothing_moves_unless_the_master_is_the_cause(fault, frontends, seconds):
     with site(frontends=frontends) as cluster:
         master = cluster.master("backenda")

@@ -1,4 +1,5 @@
 """The frontends that have the requests decide whether the role moves. Here one of three has most clients, as behind a service address."""
+import re
 import time
 
 import pytest
@@ -116,10 +117,21 @@ def test_nobody_abstains_for_a_frontend_whose_link_has_just_failed():
             until_empty(lambda: moves(cluster) != 1, "the role moves when the link has worked for 30 s", 60)
 
 
-@pytest.mark.parametrize("fault", ["slow,backend:*/loop*,1500", *(pytest.param(f"disk,backend:*/*,{ms}", marks=pytest.mark.slow) for ms in (3000, 9000))])
-def test_overload_everywhere_moves_nothing(fault):
+@pytest.mark.parametrize("frontends, seconds", [(1, 600), (3, 120)])
+def test_overload_everywhere_moves_nothing(frontends, seconds):
+    """The lease is longer than the delays. A loop may hold a lock that the writer needs, and a member that pauses for a lease is replaced."""
+    with site(frontends=frontends, lease_ms=2000) as cluster:
+        with traffic(cluster.frontends[:1]), schedule.faults("slow,backend:*/loop*,1500"):
+            time.sleep(seconds)
+        assert moves(cluster) == 0
+        assert re.search(r'outcome="late"\S* [1-9]', cluster.frontends[0].get("/metrics")[1]), "the fault has had no effect"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("sync_ms", [3000, 9000])
+def test_slow_disks_everywhere_move_nothing(sync_ms):
     with site(frontends=3) as cluster:
-        with traffic(cluster.frontends[:1]), schedule.faults(fault):
+        with traffic(cluster.frontends[:1]), schedule.faults(f"disk,backend:*/*,{sync_ms}"):
             time.sleep(120)
         assert moves(cluster) == 0
 

@@ -102,6 +102,7 @@ void member_relief_note_complaint(void *arg, const struct complaint *c)
 		                          .is_silent = c->is_silent,
 		                          .stance = stances[c->stance],
 		                          .is_only_of_probes = complaint_is_only_of_probes(c->kinds),
+		                          .age_ms = c->age_ms,
 		                          .kinds = c->kinds };
 	facts = gather_relief_facts(m);
 	if (c->kinds != 0 && (c->kinds & ~COMPLAINT_STORING) == 0)

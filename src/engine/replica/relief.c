@@ -10,7 +10,8 @@
 #define RELIEF_OBJECTION_MS 800 /* for the other frontends to answer the first complaint */
 #define RELIEF_SLOW_SYNC_MS 1000
 #define RELIEF_LAG_MEMORY_MS 10000
-#define RELIEF_LAG_PATIENCE_MS 10000 /* the role still moves before the clients' 30 s have passed */
+#define RELIEF_LAG_PATIENCE_MS 10000
+#define RELIEF_LAG_DEADLINE_MS 22000 /* into the trouble, for a forced move; clients wait for 30 s */
 #define RELIEF_HAND_OVER_MS 1500
 #define RELIEF_ASYNC_HAND_OVER_MS 12000 /* a takeover without the master leaves mail to be salvaged */
 #define RELIEF_ATTEMPT_MS 30000
@@ -113,9 +114,11 @@ static uint64_t hand_over_patience_ms(const struct relief_complaint *c, const st
 }
 
 /* The hosts may share an overload, in which one long turn of the master's loop looks like a hang. */
-static bool waits_because_of_lag(const struct relief *r, const struct relief_facts *x)
+static bool waits_because_of_lag(const struct relief *r, const struct relief_complaint *c, const struct relief_facts *x)
 {
 	if (x->lagged_ms == 0 || x->now_ms >= x->lagged_ms + RELIEF_LAG_MEMORY_MS)
+		return false;
+	if (c->age_ms >= RELIEF_LAG_DEADLINE_MS - MIN(RELIEF_LAG_DEADLINE_MS, hand_over_patience_ms(c, x)))
 		return false;
 	return x->now_ms < r->first_majority_ms + RELIEF_LAG_PATIENCE_MS;
 }
@@ -135,7 +138,7 @@ enum relief_step relief_note_complaint(struct relief *r, const struct relief_com
 	r->was_futile = r->was_futile || (r->moves > 0 && x->now_ms < r->moved_ms + RELIEF_FUTILE_MS);
 	if (c->partner != x->self || !x->could_take_over || relief_wait_ms(r, x->now_ms) > 0)
 		return RELIEF_WAIT;
-	if (x->shares_cause || (c->is_silent && has_slow_disk) || waits_because_of_lag(r, x))
+	if (x->shares_cause || (c->is_silent && has_slow_disk) || waits_because_of_lag(r, c, x))
 		return RELIEF_WAIT;
 	if (r->asked_ms == 0 || x->now_ms >= r->asked_ms + patience_ms + RELIEF_ATTEMPT_MS) {
 		r->asked_ms = x->now_ms;

@@ -17,7 +17,7 @@ struct relief_complaint {
 	uint64_t frontends;
 	size_t partner;
 	enum relief_stance stance;
-	uint64_t kinds;
+	uint64_t kinds, age_ms;
 	bool is_silent, is_only_of_probes;
 };
 

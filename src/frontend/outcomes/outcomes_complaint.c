@@ -274,7 +274,8 @@ void outcomes_note_complaint(struct outcomes *o, const struct complaint *c)
 /* What the rows of one server show together. */
 struct server_trouble {
 	struct row_verdict worst; /* of the rows that a move could affect */
-	uint64_t kinds, since_ms;
+	uint64_t kinds;
+	uint64_t first_ms, since_ms; /* when the first of them began to fail, and when the last one did */
 	bool exists, is_shedding, is_overloaded, is_broken;
 };
 
@@ -291,6 +292,7 @@ static void add_row_trouble(struct server_outcomes *s, enum traffic_kind kind, s
 	if (!can_move_affect(s, kind))
 		return;
 	t->is_broken |= j.probe_fails_quickly;
+	t->first_ms = MIN(t->first_ms, j.v.since_ms);
 	t->since_ms = MAX(t->since_ms, j.v.since_ms);
 	if (j.probe_fails)
 		t->kinds |= COMPLAINT_PROBES(kind);
@@ -302,20 +304,18 @@ static void add_row_trouble(struct server_outcomes *s, enum traffic_kind kind, s
 
 static bool is_excused(const struct server_outcomes *s, const struct server_trouble *t, uint64_t now_ms)
 {
-	const uint64_t began_ms = t->kinds != 0 ? t->since_ms : now_ms;
-
 	if (is_login_process(s->owner->fe->config) || outcomes_has_hung_loop(s->owner, now_ms))
 		return true;
 	if (t->is_shedding)
 		return true;
-	if (!t->is_broken && (t->is_overloaded || is_advancing(s, began_ms, now_ms)))
+	if (!t->is_broken && (t->is_overloaded || is_advancing(s, t->first_ms, now_ms)))
 		return true;
 	return may_have_wrong_password(s);
 }
 
 bool outcomes_consider_complaint(struct server_outcomes *s, uint64_t now_ms)
 {
-	struct server_trouble t = { 0 };
+	struct server_trouble t = { .first_ms = now_ms };
 
 	for (enum traffic_kind kind = 0; kind < TRAFFIC_KINDS; kind++) {
 		if (s->rows[kind] != NULL)

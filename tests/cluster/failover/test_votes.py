@@ -47,7 +47,11 @@ def defer_large_mail(cluster):
 
 def slow_round_trips(master):
     """Each takes 2.5 s, as when a turn of an overloaded loop is that long."""
-    return schedule.faults(f"freeze,backend:{master.name}/loop*,2500,5", f"delay,frontend:*,backend:{master.name},100")
+    return f"freeze,backend:{master.name}/loop*,2500,5", f"delay,frontend:*,backend:{master.name},100"
+
+
+def lagging_partner(cluster):
+    return f"freeze,backend:{partner_of(cluster, cluster.master('backenda')).name}/loop*,450,1"
 
 
 def assert_role_stays(cluster, seconds=60):
@@ -140,28 +144,37 @@ def test_slow_disks_everywhere_move_nothing(sync_ms):
 def test_an_overload_moves_nothing_before_its_first_late_answer(frontends):
     """The partner is quick, because it has no clients yet."""
     with site(frontends=frontends) as cluster:
-        with slow_round_trips(cluster.master("backenda")), traffic(cluster.frontends[:1], requests=[read]):
+        with schedule.faults(*slow_round_trips(cluster.master("backenda"))), traffic(cluster.frontends[:1], requests=[read]):
             time.sleep(60)
             assert moves(cluster) == 0 and row(cluster.frontends[0], "imap")["late"] > 0
 
 
 @pytest.mark.parametrize("frontends", [1, 3])
 def test_a_master_that_only_lets_logins_advance_is_replaced(frontends):
+    """A lagging partner does not add its own wait."""
     with site(frontends=frontends) as cluster:
-        master = cluster.master("backenda")
+        faults = *slow_round_trips(cluster.master("backenda")), lagging_partner(cluster)
         defer_large_mail(cluster)
-        with slow_round_trips(master), traffic(cluster.frontends[:1], requests=[receive_large]):
+        with schedule.faults(*faults), traffic(cluster.frontends[:1], requests=[receive_large]):
             until_empty(lambda: moves(cluster) != 1, "the role moves", 30)
 
 
 @pytest.mark.parametrize("seconds, expected", [(10, 0), (25, 1)])
 def test_a_partner_whose_threads_lag_gives_the_master_more_time(seconds, expected):
     with site() as cluster:
-        master = cluster.master("backenda")
-        faults = f"mute,backend:{master.name},frontend:*", f"freeze,backend:{partner_of(cluster, master).name}/loop*,450,1"
+        faults = f"mute,backend:{cluster.master('backenda').name},frontend:*", lagging_partner(cluster)
         with traffic(cluster.frontends), schedule.faults(*faults):
             time.sleep(seconds)
         assert moves(cluster) == expected and "frontend.server.unserved" in cluster.frontends[0].text()
+
+
+@pytest.mark.parametrize("mode", ["sync", "async"])
+def test_clients_outlast_a_forced_move_to_a_lagging_partner(mode):
+    with site(sync_mode=mode) as cluster:
+        cuts = [f"mute,{sender}:*,backend:{cluster.master('backenda').name}" for sender in ("frontend", "mupdate")]
+        with schedule.faults(*cuts, lagging_partner(cluster)):
+            is_served, seconds = timed(read, cluster.frontends[0], "ann")
+        assert is_served and seconds < 30 and moves(cluster) == 1
 
 
 def test_requests_that_wait_for_the_directory_move_nothing():

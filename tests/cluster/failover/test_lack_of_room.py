@@ -68,6 +68,7 @@ def test_an_idle_master_yields_to_the_member_with_most_room(small_site):
     master = cluster.master("backenda")
     second, third = (member for member in cluster.members if member is not master)
     fill(second, 30 << 20)
+    until_empty(lambda: third.name not in master.page()["room_bytes"], "the master knows the room of both", 20)
     fill(master, 0)
     until_empty(lambda: moves(cluster) != 1, "the role moves", 10)
     until_empty(lambda: cluster.master("backenda") is not third, "it serves", 5)

@@ -67,7 +67,7 @@ static void add_local_only_address(struct buffer *list, struct bytes address)
 
 /* Only aliases that forward are found; LMTP expands the others, so that Sieve sees them. The local form maps to itself,
  * which ends Postfix's recursion before it tries the address without its detail. */
-enum fe_address_result fe_map_aliases(struct fe_lookup *l, struct bytes key, struct buffer *value)
+enum fe_address_result fe_map_forwards(struct fe_lookup *l, struct bytes key, struct buffer *value)
 {
 	enum fe_address_result result;
 	size_t forwards = 0;
@@ -85,6 +85,11 @@ enum fe_address_result fe_map_aliases(struct fe_lookup *l, struct bytes key, str
 	if (forwards > 0 && forwards < l->targets.count)
 		add_local_only_address(value, l->address);
 	return result;
+}
+
+enum fe_address_result fe_map_aliases(struct fe_lookup *l, struct bytes key, struct buffer *value)
+{
+	return fe_map_forwards(l, key, value);
 }
 
 static enum fe_address_result add_folder_senders(struct fe_lookup *l, const char *folder,

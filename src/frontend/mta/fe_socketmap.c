@@ -36,6 +36,7 @@ static const struct map_row {
 	{ "domains", fe_map_domains, .takes_address = false },
 	{ "recipients", fe_map_recipients, .takes_address = true, .needs_naming = true },
 	{ "aliases", fe_map_aliases, .takes_address = true },
+	{ "forwards", fe_map_forwards, .takes_address = true },
 	{ "allowed", fe_map_allowed, .takes_address = false },
 	{ "senders", fe_map_senders, .takes_address = true, .needs_naming = true },
 	{ "srs", fe_map_srs, .takes_address = true },

@@ -31,7 +31,7 @@ local function with_forwarders(task, callback)
       table.insert(found, {})
       return look_up(index + 1)
     end
-    roost.lookup(task, 'aliases', address, function(targets)
+    roost.lookup(task, 'forwards', address, function(targets)
       if targets then
         local last = targets:match(',([^,]*)$') or ''
         table.insert(found, { address = address, mailbox = last:find(LOCAL_ONLY .. '@', 1, true) and last or nil })

@@ -35,8 +35,9 @@ struct absent_mailbox {
 	const char *refusal; /* the limit that has prevented its creation; NULL: none */
 };
 
-/* What the filters of one delivery have in common. Zero it. */
+/* What the filters of one delivery have in common. Zero it, and set OP_ID. */
 struct filter_delivery {
+	struct bytes op_id;       /* may be empty */
 	struct bytes id;          /* random; empty: not needed yet */
 	struct bytes body_digest; /* empty: not needed yet */
 };

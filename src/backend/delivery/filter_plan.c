@@ -86,6 +86,7 @@ static struct placement *place_message(struct planning *p, const struct sieve_ac
 	    (f->decision.filing_count == 0 || bytes_equal(action->header, f->header))) {
 		place->filing = add_filing(f, action, m);
 	} else {
+		p->job_ids[p->job_count] = filter_filing_job_id(f, m->name);
 		place->job = add_outbox_job(p, OUTBOX_FILE, action);
 		place->job->mailbox = m->name;
 	}
@@ -291,14 +292,6 @@ static void plan_memories(struct filter *f, struct append_memory *at)
 	}
 }
 
-/* With duplicatesuppression, a message that returns from a forwarding loop has a Message-ID that counts as delivered,
- * although nobody may have stored it. */
-static bool may_be_mistaken_for_duplicate(const struct filter *f)
-{
-	return f->delivery != NULL && config_switch(f->backend->cfg, "duplicatesuppression") &&
-	       mime_field(mime_header_of(f->input.message), SIEVE_LOOP_FIELD).p != NULL;
-}
-
 bool filter_plan(struct filter *f)
 {
 	const size_t count = f->result.action_count;
@@ -311,7 +304,8 @@ bool filter_plan(struct filter *f)
 	f->suppressed = arena_array(&f->arena, count, sizeof(*f->suppressed));
 	f->filed_by = arena_array(&f->arena, count, sizeof(*f->filed_by));
 	f->logged = arena_array(&f->arena, count, sizeof(*f->logged));
-	f->decision.is_redirected = may_be_mistaken_for_duplicate(f);
+	f->decision.reads_recipient = f->result.reads_recipient;
+	f->decision.keeps_elsewhere = !bytes_equal(f->marked, f->keeps_in);
 	/* Also behind one that fails, so that all mailboxes are asked for at once. */
 	for (size_t i = 0; i < count; i++) {
 		struct sieve_action action = f->result.actions[i];

@@ -38,6 +38,8 @@ bool filter_remembers(struct filter *f, struct bytes key);
 bool filter_redirect_memory(struct filter *f, const struct sieve_action *action, struct append_memory *m_r);
 /* The id of the job for that memory's KEY. It is the same for all of the user's addresses in one delivery. */
 struct bytes filter_redirect_job_id(struct filter *f, struct bytes key);
+/* The id under which MAILBOX gets the message once, by whichever address it has come. Empty: it has none. */
+struct bytes filter_filing_job_id(struct filter *f, struct bytes mailbox);
 /* Requires f->delivery. */
 struct bytes filter_delivery_id(struct filter *f);
 

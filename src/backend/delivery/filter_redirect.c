@@ -1,4 +1,4 @@
-/* filter_redirect.c - the memories and job ids that keep a message from being redirected twice. */
+/* filter_redirect.c - the memories and job ids that keep a message from being redirected or filed twice. */
 #include <openssl/sha.h>
 
 #include "filter_private.h"
@@ -37,10 +37,22 @@ bool filter_redirect_memory(struct filter *f, const struct sieve_action *action,
 	return true;
 }
 
-struct bytes filter_redirect_job_id(struct filter *f, struct bytes key)
+static struct bytes job_id_of(struct filter *f, struct bytes delivery, struct bytes key)
 {
-	const char *all = arena_printf(&f->scratch, "%.*s %.*s %.*s", BYTES_FMT(filter_delivery_id(f)), BYTES_FMT(key),
+	const char *all = arena_printf(&f->scratch, "%.*s %.*s %.*s", BYTES_FMT(delivery), BYTES_FMT(key),
 	                               BYTES_FMT(f->user));
 
 	return filter_hex(&f->arena, bytes_sub(sha256_in(&f->scratch, bytes_of(all)), 0, JOB_ID_SIZE));
+}
+
+struct bytes filter_redirect_job_id(struct filter *f, struct bytes key)
+{
+	return job_id_of(f, filter_delivery_id(f), key);
+}
+
+struct bytes filter_filing_job_id(struct filter *f, struct bytes mailbox)
+{
+	if (f->delivery == NULL || f->delivery->op_id.n == 0)
+		return BYTES_NONE;
+	return job_id_of(f, filter_hex(&f->scratch, f->delivery->op_id), mailbox);
 }

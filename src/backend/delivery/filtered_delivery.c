@@ -447,22 +447,6 @@ static struct bytes header_for(const struct delivered_to *t)
 	return t->state == TO_DECIDED ? t->filter->header : BYTES_NONE;
 }
 
-static bool is_discarding(const struct delivered_to *t)
-{
-	return t->state == TO_DECIDED && t->filter->decision.filing_count == 0 && !t->filter->decision.is_rejected;
-}
-
-/* A discard waits for the user's other addresses: once it is journaled, they would count as delivered. */
-static bool is_ready_for_journal(const struct filtering *x, const struct delivered_to *t)
-{
-	for (const struct delivered_to *o = x->to; is_discarding(t) && o < x->to + x->count; o++) {
-		if (o->state != TO_DONE && o->filter != NULL && !is_discarding(o) &&
-		    bytes_equal(o->filter->marked, t->filter->marked))
-			return false;
-	}
-	return t->state != TO_DONE;
-}
-
 static void replace_header(struct filtering *x, struct bytes header)
 {
 	struct intent_append *in = &x->intent.append;
@@ -489,7 +473,7 @@ static void journal_group(struct filtering *x, struct bytes header)
 	for (size_t i = 0; i < x->count; i++) {
 		struct delivered_to *t = &x->to[i];
 
-		if (!is_ready_for_journal(x, t) || !bytes_equal(header_for(t), header))
+		if (t->state == TO_DONE || !bytes_equal(header_for(t), header))
 			continue;
 		t->sent = &in->targets[in->target_count++];
 		*t->sent = x->sub->intent.append.targets[i];
@@ -516,7 +500,7 @@ static void continue_filtering(struct filtering *x)
 			return;
 	} while (!count_sent_mail(x));
 	for (const struct delivered_to *t = x->to; t < x->to + x->count; t++) {
-		if (is_ready_for_journal(x, t)) {
+		if (t->state != TO_DONE) {
 			journal_group(x, header_for(t));
 			return;
 		}
@@ -553,6 +537,7 @@ void filtered_delivery_submit(struct client *c, struct submission *sub, struct b
 	*x = (struct filtering){
 		.sub = sub, .backend = backend_of(c->shard), .recipients = recipients, .count = in->target_count
 	};
+	x->delivery.op_id = in->op_id;
 	x->to = arena_array(&sub->arena, x->count, sizeof(*x->to));
 	x->targets = arena_array(&sub->arena, x->count, sizeof(*x->targets));
 	for (size_t i = 0; i < x->count; i++) {

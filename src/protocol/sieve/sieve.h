@@ -155,6 +155,7 @@ struct sieve_result {
 	size_t action_count;
 	const struct sieve_memory *memories; /* to be remembered together with the actions; each key once */
 	size_t memory_count;
+	bool reads_recipient; /* a test has looked at the envelope's recipient */
 	size_t failed_script; /* after an error: the index of the script that has caused it */
 };
 

@@ -160,8 +160,10 @@ static bool run_envelope(struct sieve_state *r, const struct sieve_node *n)
 	struct sieve_match m = sieve_match_begin(r, n);
 
 	for (size_t i = 0; i < parts.count && !m.is_found && sieve_spend(r, 2); i++) {
-		struct bytes address = bytes_equal_nocase_str(parts.at[i], "to") ? r->in->recipient : r->in->sender;
+		const bool is_recipient = bytes_equal_nocase_str(parts.at[i], "to");
+		struct bytes address = is_recipient ? r->in->recipient : r->in->sender;
 
+		r->reads_recipient |= is_recipient;
 		if (bytes_equal_nocase_str(parts.at[i], "auth"))
 			continue;
 		if (address.n > 0)

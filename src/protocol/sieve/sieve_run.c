@@ -129,6 +129,7 @@ enum sieve_outcome sieve_run(const struct sieve_script *const *scripts, size_t c
 	sieve_match_forget_texts(&r);
 	*result_r = (struct sieve_result){ .failed_script = r.script };
 	if (sieve_is_ok(&r))
-		*result_r = (struct sieve_result){ r.actions, r.action_count, r.memories, r.memory_count, 0 };
+		*result_r = (struct sieve_result){ r.actions,      r.action_count,    r.memories,
+			                           r.memory_count, r.reads_recipient, 0 };
 	return r.outcome;
 }

@@ -68,6 +68,7 @@ struct sieve_state {
 
 	struct sieve_header header;
 	bool is_edited;
+	bool reads_recipient;
 	size_t size;              /* of the message as it is edited */
 	struct sieve_part *parts; /* NULL: not parsed yet */
 	size_t part;              /* where foreverypart stands */

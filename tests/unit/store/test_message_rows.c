@@ -395,7 +395,7 @@ static struct bytes id_of_delivery(uint64_t number, uint8_t id[OP_ID_MAX])
 	return bytes_make(id, sizes[number % 6]);
 }
 
-/* A delivery every 100 LSNs and every second, so the last 1,000 must be remembered. */
+/* A delivery every 100 LSNs and every 1,000 seconds, so the last 1,000 must be remembered. */
 static void deliveries_are_remembered_and_expire(void **state)
 {
 	enum { COUNT = 6000, REMEMBERED = 1000 };
@@ -409,7 +409,7 @@ static void deliveries_are_remembered_and_expire(void **state)
 	uint32_t uid;
 
 	for (uint32_t i = 1; i <= COUNT; i++) {
-		d = (struct index_delivery){ id_of_delivery(i, id), i, (lsn_t)i * 100, i };
+		d = (struct index_delivery){ id_of_delivery(i, id), i, (lsn_t)i * 100, (int64_t)i * 1000 };
 		if (i == REMEMBERED)
 			assert_int_equal(index_put_meta(t, "level", STORE_LEVEL_MESSAGE_BLOCKS), KV_OK);
 		assert_int_equal(index_put_delivery(t, 1 + i / 10 % 7, &d), KV_OK);
@@ -425,8 +425,8 @@ static void deliveries_are_remembered_and_expire(void **state)
 	for (mailbox_id_t mailbox = 1; mailbox <= 7; mailbox++) {
 		index_scan_deliveries(t, mailbox, &scan);
 		for (; index_next_delivery(&scan, 0, &d); scanned++)
-			assert_true(bytes_equal(d.op_id, id_of_delivery(d.uid, id)) && d.time == d.uid &&
-			            mailbox == 1 + d.uid / 10 % 7);
+			assert_true(bytes_equal(d.op_id, id_of_delivery(d.uid, id)) &&
+			            d.time == (int64_t)d.uid * 1000 && mailbox == 1 + d.uid / 10 % 7);
 		delivery_scan_close(&scan);
 	}
 	assert_int_equal(scanned, found);
@@ -452,6 +452,37 @@ static void deliveries_are_remembered_for_15_minutes_however_many_entries_follow
 	}
 	for (uint32_t i = 1; i <= COUNT; i++)
 		assert_int_equal(index_delivered(t, 1, id_of_delivery(i, id), &uid), KV_OK);
+	kv_end(&t);
+	store_close(&s);
+}
+
+/* A delivery and an APPEND every hour, for 30 days. */
+static void deliveries_are_remembered_for_longer_than_an_mta_repeats(void **state)
+{
+	enum { HOURS = 720, WEEK = 168 };
+	struct store *s = must_open("week");
+	struct fault why;
+	struct kv_txn *t = kv_write(s->kv, &why);
+	size_t appends = 0;
+	uint8_t id[OP_ID_MAX];
+	uint32_t uid;
+
+	assert_int_equal(index_put_meta(t, "level", STORE_LEVEL_MESSAGE_BLOCKS), KV_OK);
+	for (uint32_t i = 1; i <= HOURS; i++) {
+		for (uint32_t kind = 2; kind <= 4; kind++) {
+			const struct index_delivery d = { id_of_delivery(6 * i + kind, id), i, (lsn_t)i * 200000,
+				                          (int64_t)i * 3600 };
+
+			assert_int_equal(index_put_delivery(t, 1, &d), KV_OK);
+			assert_int_equal(index_expire_deliveries(t, d.lsn, d.time, 4), KV_OK);
+		}
+	}
+	for (uint32_t i = HOURS - WEEK; i <= HOURS; i++) {
+		assert_int_equal(index_delivered(t, 1, id_of_delivery(6 * i + 2, id), &uid), KV_OK);
+		assert_int_equal(index_delivered(t, 1, id_of_delivery(6 * i + 4, id), &uid), KV_OK);
+		appends += index_delivered(t, 1, id_of_delivery(6 * i + 3, id), &uid) == KV_OK;
+	}
+	assert_in_range(appends, 1, WEEK / 2);
 	kv_end(&t);
 	store_close(&s);
 }
@@ -536,6 +567,7 @@ int main(void)
 		cmocka_unit_test(rows_agree_with_a_model),
 		cmocka_unit_test(an_old_store_converts_in_steps),
 		cmocka_unit_test(deliveries_are_remembered_and_expire),
+		cmocka_unit_test(deliveries_are_remembered_for_longer_than_an_mta_repeats),
 		cmocka_unit_test(deliveries_are_remembered_for_15_minutes_however_many_entries_follow),
 		cmocka_unit_test(a_message_takes_few_bytes),
 		cmocka_unit_test(a_damaged_block_is_reported_and_not_rewritten),

@@ -166,10 +166,10 @@ struct intent_set_acl {
  * STORE_LEVEL_SIEVE on. */
 struct append_decision {
 	struct bytes inbox;
-	bool is_rejected;   /* the message is taken after all if it comes again and is not */
-	bool may_return;    /* the outbox may bring mail to INBOX: OVER_QUOTA if that is over its quota already */
-	bool is_redirected; /* the message may be a copy that comes back, which is no duplicate of one that was sent
-	                       away */
+	bool is_rejected;     /* the message is taken after all if it comes again and is not */
+	bool may_return;      /* the outbox may bring mail to INBOX: OVER_QUOTA if that is over its quota already */
+	bool reads_recipient; /* the scripts may decide differently for another address of the user */
+	bool keeps_elsewhere; /* `keep` means another mailbox than the target's */
 	struct append_target *filings; /* on this partition; OUTBOX_NAME may be one */
 	size_t filing_count;
 	const struct append_memory {
@@ -184,6 +184,8 @@ struct append_decision {
 struct append_target {
 	struct bytes mailbox;
 	struct bytes recipient, owner; /* of a delivery, for the log only */
+	struct bytes route;            /* of a delivery: the same only if the MTA repeats it for the same address */
+	bool is_redirected;            /* of a delivery: a script has sent the message here */
 	uint32_t flags;                /* enum imap_flag */
 	const struct bytes *keywords;
 	size_t keyword_count;

@@ -20,6 +20,7 @@ layer_sources += files(
   'ops_message.c',
   'ops_place.c',
   'ops_quota.c',
+  'ops_repetition.c',
   'ops_salvage.c',
   'ops_script.c',
   'ops_seen.c',

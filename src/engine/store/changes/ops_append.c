@@ -3,8 +3,8 @@
 #include "clock.h"
 #include "imap_flags.h"
 #include "index.h"
-#include "index_delivery.h"
 #include "intent_row.h"
+#include "map.h"
 #include "ops_attribute.h"
 #include "ops_body.h"
 #include "ops_keywords.h"
@@ -14,26 +14,25 @@
 #include "ops_message.h"
 #include "ops_seen.h"
 #include "ops_quota.h"
+#include "ops_repetition.h"
 #include "quota.h"
 #include "store_level.h"
-
-static bool was_delivered(struct store_turn *turn, struct bytes op_id, mailbox_id_t mailbox, uint32_t *uid_r)
-{
-	return op_id.n > 0 && index_delivered(turn->txn, mailbox, op_id, uid_r) == KV_OK;
-}
 
 /* What an intent's earlier targets bring to a root: the entry is applied only when all are known. */
 struct root_sum {
 	struct bytes root;
 	uint64_t more[QUOTA_RESOURCES];
 	struct root_sum *next;
+	struct root_sum *hidden; /* the previous one of the same root */
 };
 
 struct appending {
 	struct arena a;
 	struct entry e;
 	struct root_sum *sums;
-	struct append_target **made; /* those that get the message by this entry */
+	struct map sum_of_root;         /* the last of SUMS for each root */
+	struct map delivery_of_mailbox; /* in E; it may have been taken back */
+	struct append_target **made;    /* those that get the message by this entry */
 	size_t made_count, made_cap;
 	bool has_readers; /* somebody who has a \Seen of his own has seen the message */
 };
@@ -41,14 +40,39 @@ struct appending {
 /* A new sum hides the root's last one, so that a decision that fails can take its sums back. */
 static struct root_sum *sum_of(struct appending *p, struct bytes root)
 {
-	struct root_sum *last = p->sums, *sum = arena_alloc(&p->a, sizeof(*sum));
+	struct root_sum *last = map_get(&p->sum_of_root, root), *sum = arena_alloc(&p->a, sizeof(*sum));
 
-	while (last != NULL && !bytes_equal(last->root, root))
-		last = last->next;
 	*sum = last != NULL ? *last : (struct root_sum){ .root = arena_copy(&p->a, root) };
 	sum->next = p->sums;
+	sum->hidden = last;
 	p->sums = sum;
+	(void)map_put(&p->sum_of_root, root, sum);
 	return sum;
+}
+
+static void take_sums_back(struct appending *p, const struct root_sum *first_kept)
+{
+	for (; p->sums != first_kept; p->sums = p->sums->next) {
+		if (p->sums->hidden != NULL)
+			(void)map_put(&p->sum_of_root, p->sums->root, p->sums->hidden);
+		else
+			(void)map_take(&p->sum_of_root, p->sums->root);
+	}
+}
+
+/* NULL: the entry has none. */
+static const struct entry_delivery *find_delivery_to(const struct appending *p, mailbox_id_t mailbox)
+{
+	const struct entry_delivery *d = map_get_u64(&p->delivery_of_mailbox, mailbox);
+
+	return d != NULL && d < p->e.append.deliveries + p->e.count && d->mailbox == mailbox ? d : NULL;
+}
+
+static void free_appending(struct appending *p)
+{
+	map_fini(&p->sum_of_root);
+	map_fini(&p->delivery_of_mailbox);
+	arena_fini(&p->a);
 }
 
 /* Whether one more message of OCTETS fits the quotas of MAILBOX; it counts there from now on. */
@@ -84,14 +108,6 @@ static enum store_result take_quota(struct store_turn *turn, struct bytes mailbo
 	return STORE_OK;
 }
 
-/* Whether the recipient of MAILBOX has had this message, be it that a script has put it elsewhere. */
-static bool was_accepted(struct store_turn *turn, const struct intent_append *in, mailbox_id_t mailbox, uint32_t *uid_r)
-{
-	*uid_r = 0;
-	return (was_delivered(turn, in->op_id, mailbox, uid_r) || was_delivered(turn, in->also_id, mailbox, uid_r)) &&
-	       *uid_r != UID_OF_REJECTED;
-}
-
 static enum store_result find_outbox(struct store_turn *turn, struct arena *a, struct mailbox *m_r)
 {
 	struct intent make = { .op = INTENT_CREATE, .create.name = BYTES_LIT(OUTBOX_NAME) };
@@ -124,6 +140,7 @@ static enum store_result prepare_delivery(struct store_turn *turn, const struct 
 	const bool is_outbox = bytes_equal_str(t->mailbox, OUTBOX_NAME);
 	struct entry *e = &p->e;
 	struct entry_delivery *d = &e->append.deliveries[e->count];
+	const struct entry_delivery *same;
 	struct metadata_growth growth = { 0 };
 	struct mailbox m;
 	uint64_t keywords;
@@ -135,17 +152,19 @@ static enum store_result prepare_delivery(struct store_turn *turn, const struct 
 	t->mailbox_id = m.id;
 	t->uidvalidity = m.uidvalidity;
 	/* The outbox may have the message for another recipient's jobs. */
-	t->was_done = was_accepted(turn, in, m.id, &t->uid) && !(is_filing && (is_outbox || t->uid == UID_OF_FILTERED));
+	if (is_filing)
+		t->was_done = !is_outbox && repetition_was_stored(turn, in, m.id, &t->uid);
+	else
+		t->was_done = repetition_was_served(turn, in, t, m.id, m.id);
 	if (t->was_done)
 		return STORE_OK;
 	if (m.uidnext >= UINT32_MAX - 1)
 		return limit_uids_reached(turn);
 	/* The same mailbox twice in one intent is one delivery. */
-	for (size_t i = 0; i < e->count; i++) {
-		if (e->append.deliveries[i].mailbox == m.id) {
-			t->uid = e->append.deliveries[i].uid;
-			return STORE_OK;
-		}
+	same = find_delivery_to(p, m.id);
+	if (same != NULL) {
+		t->uid = same->uid;
+		return STORE_OK;
 	}
 	limit_add_changes(&growth, &t->attributes);
 	result = limit_check_growth(turn, t->mailbox, &growth);
@@ -161,6 +180,7 @@ static enum store_result prepare_delivery(struct store_turn *turn, const struct 
 		m.id, m.uidnext, m.highestmodseq + 1, t->internaldate, (uint8_t)(t->flags & IMAP_FLAGS_ALL), keywords
 	};
 	e->count++;
+	(void)map_put_u64(&p->delivery_of_mailbox, m.id, d);
 	if ((t->flags & IMAP_FLAG_SEEN) == 0)
 		return STORE_OK;
 	if (!seen_is_own(turn, m.id, t->reader))
@@ -217,6 +237,7 @@ static enum store_result prepare_decision(struct store_turn *turn, const struct 
 	struct root_sum *const sums = p->sums;
 	struct entry_decision *d = &p->e.append.decisions[p->e.append.decision_count];
 	enum store_result result = store_level_in_turn(turn->store) >= STORE_LEVEL_SIEVE ? STORE_OK : STORE_BAD;
+	struct append_decision remembered;
 
 	*d = (struct entry_decision){ .is_rejected = wanted->is_rejected };
 	if (result == STORE_OK)
@@ -226,14 +247,14 @@ static enum store_result prepare_decision(struct store_turn *turn, const struct 
 	if (result != STORE_OK)
 		return result;
 	t->mailbox_id = d->mailbox;
-	t->was_done = was_accepted(turn, in, d->mailbox, &t->uid) &&
-	              !(wanted->is_redirected && t->uid == UID_OF_FILTERED);
+	t->was_done = repetition_was_served(turn, in, t, d->mailbox, d->inbox);
 	if (t->was_done || (wanted->is_rejected && (t->uid == UID_OF_REJECTED || wanted->filing_count == 0)))
 		return STORE_OK;
 	if (wanted->may_return && t->quota != QUOTA_CHECK_NONE)
 		result = check_room_for_return(turn, wanted->inbox);
+	remembered = repetition_remember(in, t, p->e.time, &p->a);
 	if (result == STORE_OK)
-		result = memories_decide(turn, wanted, &p->e, &p->a, d);
+		result = memories_decide(turn, &remembered, &p->e, &p->a, d);
 	for (size_t i = 0; result == STORE_OK && i < wanted->filing_count; i++) {
 		if (!repeats_jobs(p, &wanted->filings[i].attributes))
 			result = prepare_target(turn, in, &wanted->filings[i], true, p);
@@ -243,18 +264,16 @@ static enum store_result prepare_decision(struct store_turn *turn, const struct 
 	} else {
 		p->e.count = count;
 		p->made_count = made_count;
-		p->sums = sums;
+		take_sums_back(p, sums);
 	}
 	return result;
 }
 
-static bool has_made_delivery(const struct appending *p, struct bytes mailbox)
+static bool has_made_delivery(struct store_turn *turn, const struct appending *p, struct bytes mailbox)
 {
-	for (size_t i = 0; i < p->made_count; i++) {
-		if (bytes_equal(p->made[i]->mailbox, mailbox))
-			return true;
-	}
-	return false;
+	mailbox_id_t id;
+
+	return index_name(turn->txn, mailbox, &id) == KV_OK && find_delivery_to(p, id) != NULL;
 }
 
 /* They come last, so that they take nobody's quota. False: the store has failed. */
@@ -262,7 +281,7 @@ static bool prepare_extras(struct store_turn *turn, const struct intent_append *
 {
 	for (const struct append_target *t = in->targets; t < in->targets + in->target_count; t++) {
 		if (t->extra != NULL && t->result == STORE_OK && !t->was_done &&
-		    !has_made_delivery(p, t->extra->mailbox) &&
+		    !has_made_delivery(turn, p, t->extra->mailbox) &&
 		    prepare_target(turn, in, t->extra, false, p) == STORE_FAILED)
 			return false;
 	}
@@ -298,10 +317,8 @@ static void give_to_deliveries(struct appending *p)
 	e->given = arena_array(&p->a, count, sizeof(*e->given));
 	for (size_t i = 0; count > 0 && i < p->made_count; i++) {
 		const struct append_target *t = p->made[i];
-		uint32_t at = 0;
+		const uint32_t at = (uint32_t)(find_delivery_to(p, t->mailbox_id) - e->append.deliveries);
 
-		while (e->append.deliveries[at].mailbox != t->mailbox_id)
-			at++;
 		attributes_add_new(e, at, &t->attributes);
 	}
 }
@@ -348,7 +365,7 @@ static enum store_result run_append(struct store_turn *turn, struct intent *inte
 		t->result = t->decision != NULL ? prepare_decision(turn, in, t, &p)
 		                                : prepare_target(turn, in, t, false, &p);
 		if (t->result == STORE_FAILED) {
-			arena_fini(&p.a);
+			free_appending(&p);
 			return STORE_FAILED;
 		}
 		if (t->result == STORE_OK && !any_ok) {
@@ -369,7 +386,7 @@ static enum store_result run_append(struct store_turn *turn, struct intent *inte
 		result = STORE_FAILED;
 	else if (p.e.count > 0 || p.e.append.decision_count > 0)
 		result = write_appended(turn, &p);
-	arena_fini(&p.a);
+	free_appending(&p);
 	return result;
 }
 
@@ -392,7 +409,7 @@ static uint64_t cost_of_target(const struct append_target *t)
 		cost += cost_of_target(t->extra);
 	for (size_t i = 0; d != NULL && i < d->filing_count; i++)
 		cost += cost_of_target(&d->filings[i]);
-	return d == NULL ? cost : cost + d->memory_count * MEMORY_COST;
+	return d == NULL ? cost : cost + (d->memory_count + REPETITION_MAX_MEMORIES) * MEMORY_COST;
 }
 
 /* The head has a hash for each block of the body. */

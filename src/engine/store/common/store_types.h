@@ -17,6 +17,7 @@ typedef uint64_t mailbox_id_t; /* counts from 1, never used again; the same on a
 #define KEYWORD_NAME_MAX 256
 #define KEYWORD_BITS 64 /* keywords whose names are in the record of their mailbox */
 #define OP_ID_MAX 64
+#define DELIVERY_KEEP_S (7 * 86400) /* an MTA usually repeats a delivery for four or five days */
 #define STRUCTURE_MAX (16u << 20)
 #define SESSION_ID_SIZE 16
 #define OBJECT_ID_MAX 255 /* bytes of a MAILBOXID */

@@ -135,8 +135,6 @@ static enum kv_result apply_append(struct kv_txn *t, const struct entry *e, stru
 		body.structure = BYTES_NONE;
 	if (r == KV_OK)
 		r = index_attach_body(t, e->lsn, &body);
-	if (r == KV_OK)
-		r = decisions_apply(t, e);
 	for (size_t i = 0; r == KV_OK && i < e->count; i++) {
 		const struct entry_delivery *d = &e->append.deliveries[i];
 		const struct message msg = { d->uid,    d->flags, d->keywords, d->modseq, d->internaldate,
@@ -153,6 +151,8 @@ static enum kv_result apply_append(struct kv_txn *t, const struct entry *e, stru
 			                       &(struct index_delivery){ e->append.op_id, d->uid, e->lsn, e->time });
 		changes_note(changes, d->mailbox, STORE_CHANGE_MESSAGES);
 	}
+	if (r == KV_OK)
+		r = decisions_apply(t, e);
 	if (r == KV_OK)
 		r = apply_given(t, e, changes);
 	return r == KV_OK ? expire_deliveries(t, e) : r;

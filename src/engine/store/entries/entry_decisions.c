@@ -80,13 +80,12 @@ static enum kv_result apply_memory(struct kv_txn *t, mailbox_id_t inbox, const s
 	return r == KV_NOT_FOUND ? KV_OK : r;
 }
 
-static bool delivers_to(const struct entry *e, mailbox_id_t mailbox)
+/* A decision for another address must not hide that the mailbox has accepted the message. */
+static bool has_accepted(struct kv_txn *t, mailbox_id_t mailbox, struct bytes op_id)
 {
-	for (size_t i = 0; i < e->count; i++) {
-		if (e->append.deliveries[i].mailbox == mailbox)
-			return true;
-	}
-	return false;
+	uint32_t uid;
+
+	return index_delivered(t, mailbox, op_id, &uid) == KV_OK && uid != UID_OF_REJECTED;
 }
 
 enum kv_result decisions_apply(struct kv_txn *t, const struct entry *e)
@@ -104,7 +103,7 @@ enum kv_result decisions_apply(struct kv_txn *t, const struct entry *e)
 			r = index_mailbox(t, d->inbox, &inbox);
 		for (size_t k = 0; r == KV_OK && k < d->memory_count; k++)
 			r = apply_memory(t, d->inbox, &d->memories[k]);
-		if (r == KV_OK && e->append.op_id.n > 0 && !delivers_to(e, d->mailbox))
+		if (r == KV_OK && e->append.op_id.n > 0 && !has_accepted(t, d->mailbox, e->append.op_id))
 			r = index_put_delivery(t, d->mailbox, &done);
 	}
 	return r;

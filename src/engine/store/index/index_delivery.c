@@ -15,10 +15,11 @@
 #include "index_rows.h"
 #include "index_tables.h"
 
-/* Deliveries are remembered by their operation ids for at least this many LSNs and seconds. The time covers the
- * takeover of a lost host's queue, whose last deliveries are then repeated. */
+/* Deliveries are remembered by their operation ids for at least this many LSNs, and for DELIVERY_KEEP_S. An APPEND
+ * command is repeated only by a frontend, so its id expires earlier. */
 #define OP_KEEP_LSNS 100000
-#define OP_KEEP_S 900
+#define APPEND_KEEP_S 900
+#define APPEND_ID_SIZE (SESSION_ID_SIZE + 4)
 
 #define DELIVERY_RECORD 12
 
@@ -146,7 +147,7 @@ static bool has_expired(struct bytes key, struct bytes value, lsn_t lsn, int64_t
 	uint64_t time;
 
 	return key_read_u64(key, 0) < lsn - OP_KEEP_LSNS &&
-	       (!cursor_u64le(&c, &time) || operation_is_old((int64_t)time, now, OP_KEEP_S));
+	       (!cursor_u64le(&c, &time) || operation_is_old((int64_t)time, now, DELIVERY_KEEP_S));
 }
 
 /* Look at up to COUNT records from *AT on, and collect the expired ones. *AT becomes the next record, or zero at the
@@ -160,7 +161,9 @@ static size_t find_expired(struct kv_txn *t, lsn_t lsn, int64_t now, size_t coun
 
 	rows_scan(t, &delivery_rows, 0, at, &scan);
 	for (size_t i = 0; (has = rows_next(&scan, &delivery_rows, at)) && i < count; i++) {
-		if (at->of[OP_LSN] + OP_KEEP_LSNS < lsn && operation_is_old((int64_t)at->of[OP_TIME], now, OP_KEEP_S))
+		const int64_t keep_s = (uint8_t)at->of[OP_ID_3] == APPEND_ID_SIZE ? APPEND_KEEP_S : DELIVERY_KEEP_S;
+
+		if (at->of[OP_LSN] + OP_KEEP_LSNS < lsn && operation_is_old((int64_t)at->of[OP_TIME], now, keep_s))
 			expired[n++] = *at;
 	}
 	index_scan_close(&scan);

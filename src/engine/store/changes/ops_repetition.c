@@ -1,0 +1,98 @@
+/* ops_repetition.c - a mailbox notes each message that it has stored, or on which its scripts have decided.
+ *
+ * That is not enough if the message comes by several routes, because a script may discard it for one alias and keep it
+ * for another. Such a decision also leaves a memory of its route. If it is the first one for the message, a second
+ * memory says that all routes have one. */
+#include "ops_repetition.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "index_attribute.h"
+#include "index_delivery.h"
+#include "sieve_records.h"
+
+#define ANY_ROUTE BYTES_NONE
+
+static bool was_noted(struct store_turn *turn, struct bytes op_id, mailbox_id_t mailbox, uint32_t *uid_r)
+{
+	return op_id.n > 0 && index_delivered(turn->txn, mailbox, op_id, uid_r) == KV_OK;
+}
+
+static uint32_t noted_uid(struct store_turn *turn, const struct intent_append *in, mailbox_id_t mailbox)
+{
+	uint32_t uid;
+
+	if (was_noted(turn, in->op_id, mailbox, &uid) || was_noted(turn, in->also_id, mailbox, &uid))
+		return uid;
+	return 0;
+}
+
+bool repetition_was_stored(struct store_turn *turn, const struct intent_append *in, mailbox_id_t mailbox,
+                           uint32_t *uid_r)
+{
+	*uid_r = noted_uid(turn, in, mailbox);
+	return *uid_r != 0 && *uid_r != UID_OF_REJECTED && *uid_r != UID_OF_FILTERED;
+}
+
+/* The keys that scripts choose have no '/'. */
+static struct bytes key_of_route(const struct intent_append *in, struct bytes route, struct arena *a)
+{
+	return bytes_of(arena_printf(a, "%016" PRIx64 "/%016" PRIx64, entry_hash(in->op_id), entry_hash(route)));
+}
+
+static bool remembers_route(struct store_turn *turn, const struct intent_append *in, mailbox_id_t inbox,
+                            struct bytes route)
+{
+	struct arena a = { 0 };
+	const struct attribute of = { .user = BYTES_LIT(MEMORY_USER), .name = key_of_route(in, route, &a) };
+	struct bytes until;
+	const bool remembers = index_attribute(turn->txn, inbox, &of, &until) == KV_OK;
+
+	arena_fini(&a);
+	return remembers;
+}
+
+bool repetition_was_served(struct store_turn *turn, const struct intent_append *in, struct append_target *t,
+                           mailbox_id_t mailbox, mailbox_id_t inbox)
+{
+	const bool was_stored = repetition_was_stored(turn, in, mailbox, &t->uid);
+	const struct append_decision *d = t->decision;
+
+	if (t->uid == 0 || t->uid == UID_OF_REJECTED)
+		return false;
+	if (t->route.n == 0 || (was_stored && d == NULL))
+		return true;
+	if (remembers_route(turn, in, inbox, t->route))
+		return true;
+	if (d != NULL && d->keeps_elsewhere)
+		return false;
+	/* Users who forward to each other without a copy would otherwise lose the message. */
+	if (t->is_redirected && !was_stored)
+		return false;
+	if (was_stored && !d->reads_recipient)
+		return true;
+	return !remembers_route(turn, in, inbox, ANY_ROUTE);
+}
+
+struct append_decision repetition_remember(const struct intent_append *in, const struct append_target *t, int64_t now,
+                                           struct arena *a)
+{
+	struct append_decision d = *t->decision;
+	const bool is_first = t->uid == 0 || t->uid == UID_OF_REJECTED;
+	const int64_t until = now + DELIVERY_KEEP_S;
+	struct append_memory *all;
+
+	if (in->op_id.n == 0 || t->route.n == 0)
+		return d;
+	if (is_first && !d.reads_recipient && !d.keeps_elsewhere && !t->is_redirected)
+		return d;
+	all = arena_array(a, d.memory_count + REPETITION_MAX_MEMORIES, sizeof(*all));
+	if (d.memory_count > 0)
+		memcpy(all, d.memories, d.memory_count * sizeof(*all));
+	all[d.memory_count++] = (struct append_memory){ .key = key_of_route(in, t->route, a), .until = until };
+	if (is_first)
+		all[d.memory_count++] = (struct append_memory){ .key = key_of_route(in, ANY_ROUTE, a), .until = until };
+	d.memories = all;
+	return d;
+}

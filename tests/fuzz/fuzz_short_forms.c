@@ -3,9 +3,11 @@
 #include "api_message.h"
 #include "call_wire.h"
 #include "fuzz.h"
+#include "message_identity.h"
 #include "pop3_ticket.h"
 #include "postfix_ident.h"
 #include "srs.h"
+#include "target_address.h"
 #include "trace_line.h"
 
 static void check_srs(struct bytes in, struct arena *a, struct buffer *out)
@@ -17,6 +19,26 @@ static void check_srs(struct bytes in, struct arena *a, struct buffer *out)
 	buffer_clear(out);
 	if (srs_encode(&site, in, out))
 		FUZZ_CHECK(srs_decode(&site, arena_adopt(a, out), out) == SRS_VALID);
+}
+
+static void check_target_address(struct bytes in, struct arena *a, struct buffer *out)
+{
+	const struct srs_site site = { .key = BYTES_LIT("key") };
+	struct target_address target;
+
+	(void)target_address_read(&site, in, &target);
+	target_address_write(&site, &(struct target_address){ in, BYTES_LIT("a1"), in }, out);
+	if (in.n > 0 && out->n <= TARGET_ADDRESS_MAX_LENGTH)
+		FUZZ_CHECK(target_address_read(&site, buffer_bytes(out), &target) && bytes_equal(target.alias, in));
+}
+
+static void check_message_identity(struct bytes in, struct arena *a, struct buffer *out)
+{
+	uint8_t origin[LMTP_OP_ID_SIZE], id[LMTP_OP_ID_SIZE];
+
+	if (!message_origin_of_redirect(in, origin))
+		message_origin_of_header(in, origin);
+	message_identity(in, origin, id);
 }
 
 static void check_pop3_ticket(struct bytes in, struct arena *a, struct buffer *out)
@@ -75,7 +97,8 @@ static void check_api_message(struct bytes in, struct arena *a, struct buffer *o
 }
 
 static void (*const checks[])(struct bytes in, struct arena *a, struct buffer *out) = {
-	check_srs, check_pop3_ticket, check_postfix_ident, check_trace_line, check_call_head, check_api_message,
+	check_srs,           check_target_address, check_message_identity, check_pop3_ticket,
+	check_postfix_ident, check_trace_line,     check_call_head,        check_api_message,
 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -69,7 +69,7 @@ fuzz_targets = {
   'sasl_server': ['base', 'auth'],
   'filter_block': ['base', 'fulltext'],
   'search_text': ['base', 'mime', 'fulltext'],
-  'short_forms': ['base', 'call', 'http', 'mta', 'pop3', 'postfix', 'trace'],
+  'short_forms': ['base', 'call', 'http', 'lmtp', 'mta', 'pop3', 'postfix', 'trace'],
   'sieve_answers': ['base', 'cli'],
   'sieve_parse': ['base', 'sieve'],
   'sieve_run': ['base', 'mime', 'sieve'],

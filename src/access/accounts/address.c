@@ -104,9 +104,17 @@ bool address_account(struct registry_txn *t, const struct config *config, struct
 	return found;
 }
 
-static void free_seen(void *map)
+static void free_map_of_targets(void *map)
 {
 	map_fini(map);
+}
+
+static struct map *new_map_of_targets(struct address_targets *targets)
+{
+	struct map *map = arena_zalloc(targets->arena, sizeof(*map));
+
+	arena_on_free(targets->arena, free_map_of_targets, map);
+	return map;
 }
 
 /* False: it was seen before. */
@@ -115,10 +123,8 @@ static bool see(struct address_targets *targets, enum target_kind kind, const ch
 	struct buffer key = { 0 };
 	bool is_new;
 
-	if (targets->seen == NULL) {
-		targets->seen = arena_zalloc(targets->arena, sizeof(*targets->seen));
-		arena_on_free(targets->arena, free_seen, targets->seen);
-	}
+	if (targets->seen == NULL)
+		targets->seen = new_map_of_targets(targets);
 	buffer_addf(&key, "%d%s", (int)kind, value);
 	is_new = map_put(targets->seen, buffer_bytes(&key), targets) == NULL;
 	buffer_fini(&key);
@@ -144,6 +150,39 @@ void address_targets_add(struct address_targets *targets, struct address_target 
 {
 	if (see(targets, target.kind, target.value))
 		append_target(targets, target);
+}
+
+size_t address_targets_count(const struct address_targets *targets, enum target_kind kind)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < targets->count; i++)
+		count += targets->at[i].kind == kind;
+	return count;
+}
+
+const char *alias_folder_tag(const json_t *record, const char *folder, struct arena *a)
+{
+	const char *tag = json_get_text(json_object_get(record, ALIAS_FOLDER_TAGS), folder);
+
+	if (tag[0] != '\0')
+		return arena_str(a, bytes_of(tag));
+	return arena_printf(a, "%016llx", (unsigned long long)XXH3_64bits(folder, strlen(folder)));
+}
+
+static void note_folder_tag(struct address_targets *targets, const json_t *record, const char *folder)
+{
+	if (targets->folder_tags == NULL)
+		targets->folder_tags = new_map_of_targets(targets);
+	if (map_get(targets->folder_tags, bytes_of(folder)) == NULL)
+		(void)map_put(targets->folder_tags, bytes_of(folder),
+		              (void *)alias_folder_tag(record, folder, targets->arena));
+}
+
+const char *address_folder_tag(struct address_targets *targets, const char *folder)
+{
+	note_folder_tag(targets, NULL, folder);
+	return map_get(targets->folder_tags, bytes_of(folder));
 }
 
 static const json_t *peek_alias(struct registry_txn *t, struct bytes name)
@@ -261,6 +300,8 @@ static bool expand_record(struct registry_txn *t, const json_t *record, unsigned
 		const char *value;
 
 		for (size_t i = 0; (value = alias_target_at(record, kind, i)) != NULL; i++) {
+			if (kind == TARGET_FOLDER)
+				note_folder_tag(targets, record, value);
 			if (!expand_target(t, kind, value, depth, targets, why))
 				return false;
 		}

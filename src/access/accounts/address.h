@@ -13,9 +13,9 @@
  * account, so they defer the mail instead of ignoring those targets. */
 #define ALIAS_GUARD "needs-roost-0.4.0"
 
-#define ADDRESS_MAX_LENGTH 320  /* bytes */
-#define ADDRESS_MAX_DEPTH 8     /* aliases in one chain */
-#define ADDRESS_MAX_TARGETS 250 /* targets that one address reaches, the aliases on the way included */
+#define ADDRESS_MAX_LENGTH 320    /* bytes */
+#define ADDRESS_MAX_DEPTH 8       /* aliases in one chain */
+#define ADDRESS_MAX_TARGETS 20000 /* targets that one address reaches, the aliases on the way included */
 
 /* Appended to an alias's local part, it means the alias without its outside addresses. The alias map returns that form
  * to the MTA, which forwards the other copies itself. */
@@ -67,8 +67,18 @@ struct address_targets {
 	struct address_target *at;
 	size_t count;
 	struct map *seen;
+	struct map *folder_tags; /* by name; may be NULL */
 };
 void address_targets_add(struct address_targets *targets, struct address_target target);
+size_t address_targets_count(const struct address_targets *targets, enum target_kind kind);
+
+/* A folder's tag identifies it in the MTA's queue, and stays the same through a rename. An alias's record has the tags
+ * in this object, by the folder's name. Without an entry there, the tag is a hash of the name. */
+#define ALIAS_FOLDER_TAGS "folder_tags"
+/* The tag of FOLDER in an alias's RECORD, which may be NULL. It is in A. */
+const char *alias_folder_tag(const json_t *record, const char *folder, struct arena *a);
+/* The tag of FOLDER, which is one of TARGETS. */
+const char *address_folder_tag(struct address_targets *targets, const char *folder);
 
 /* The domain of which DOMAIN, as in an address_key(), is an alias. It belongs to T. Empty: there is none. */
 struct bytes alias_domain_target(struct registry_txn *t, struct bytes domain);

@@ -2,7 +2,9 @@
  * sees. */
 #include "alias_edit.h"
 
+#include <stdio.h>
 #include <string.h>
+#include <xxhash.h>
 
 #include "domain_limits.h"
 #include "names.h"
@@ -39,6 +41,9 @@ bool alias_check_name(struct bytes text, struct fault *why)
 		                 "an alias cannot contain '+', which starts the detail of an address");
 	if (bytes_search_lower(parts.local, BYTES_LIT(ADDRESS_LOCAL_ONLY)) < parts.local.n)
 		return fault_set(why, FAULT_CLIENT, "\"" ADDRESS_LOCAL_ONLY "\" is reserved for the MTA's alias map");
+	if (bytes_starts_nocase(parts.local, BYTES_LIT("roost=")))
+		return fault_set(why, FAULT_CLIENT,
+		                 "names that begin with \"roost=\" are reserved for the MTA's alias map");
 	return !bytes_equal_str(parts.local, "*") ||
 	       fault_set(why, FAULT_CLIENT, "a catch-all is written as @DOMAIN, without '*'");
 }
@@ -164,7 +169,7 @@ static bool leads_to_start(struct loop_search *s, struct bytes name)
 {
 	const json_t *record;
 
-	if (name.n == 0 || s->visited.n > ADDRESS_MAX_TARGETS || map_put(&s->visited, name, s) != NULL)
+	if (name.n == 0 || s->visited.n > MAX_CHECKED_ALIASES || map_put(&s->visited, name, s) != NULL)
 		return false;
 	record = registry_peek(s->t, ALIAS_RECORDS, name);
 	for (enum target_kind kind = TARGET_ALIAS; kind <= TARGET_FORWARD; kind++) {
@@ -231,12 +236,33 @@ static bool check_expansions(struct registry_txn *t, struct bytes name, struct f
 	return ok;
 }
 
+static void set_folder_tag(json_t *record, const char *folder, const char *tag)
+{
+	if (!json_is_object(json_object_get(record, ALIAS_FOLDER_TAGS)))
+		(void)json_object_set_new(record, ALIAS_FOLDER_TAGS, json_object());
+	(void)json_object_set_new(json_object_get(record, ALIAS_FOLDER_TAGS), folder, json_string(tag));
+}
+
+/* A renamed folder may still have the hash of this name as its tag. */
+static void tag_new_folder(struct registry_txn *t, json_t *record, const char *folder)
+{
+	const uint64_t serial = json_get_number(registry_get(t, SITE_RECORDS, BYTES_LIT(ALIAS_SERIAL)), "number");
+	char tag[17];
+
+	(void)snprintf(tag, sizeof(tag), "%016llx",
+	               (unsigned long long)XXH3_64bits_withSeed(folder, strlen(folder), serial));
+	set_folder_tag(record, folder, tag);
+}
+
 static void add_target(struct registry_txn *t, struct bytes name, json_t *record, const struct address_target *target)
 {
 	json_t *values = edit_targets(record, target->kind);
 
-	if (position_of(values, target->value) == json_array_size(values))
+	if (position_of(values, target->value) == json_array_size(values)) {
 		(void)json_array_append_new(values, json_string(target->value));
+		if (target->kind == TARGET_FOLDER)
+			tag_new_folder(t, record, target->value);
+	}
 	set_indexed(t, target->kind, target->value, name, true);
 	update_guard(record);
 }
@@ -372,6 +398,8 @@ bool alias_remove(struct registry_txn *t, struct bytes name, const struct addres
 	set_indexed(t, target->kind, target->value, name, false);
 	record = registry_edit(t, ALIAS_RECORDS, name);
 	(void)json_array_remove(json_object_get(record, field), position);
+	if (target->kind == TARGET_FOLDER)
+		(void)json_object_del(json_object_get(record, ALIAS_FOLDER_TAGS), target->value);
 	update_guard(record);
 	if (count_targets(record) == 0)
 		(void)alias_delete(t, name);
@@ -381,10 +409,15 @@ bool alias_remove(struct registry_txn *t, struct bytes name, const struct addres
 void alias_replace_folder(struct registry_txn *t, struct bytes name, const char *from, const char *to)
 {
 	const json_t *folders = json_object_get(registry_get(t, ALIAS_RECORDS, name), target_field(TARGET_FOLDER));
+	struct arena a = { 0 };
+	json_t *record;
 
 	if (position_of(folders, from) == json_array_size(folders) || strcmp(from, to) == 0)
 		return;
-	add_target(t, name, registry_edit(t, ALIAS_RECORDS, name), &(struct address_target){ TARGET_FOLDER, to, "" });
+	record = registry_edit(t, ALIAS_RECORDS, name);
+	add_target(t, name, record, &(struct address_target){ TARGET_FOLDER, to, "" });
+	set_folder_tag(record, to, alias_folder_tag(record, from, &a));
+	arena_fini(&a);
 	(void)alias_remove(t, name, &(struct address_target){ TARGET_FOLDER, from, "" });
 }
 

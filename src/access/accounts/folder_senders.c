@@ -5,6 +5,7 @@
 #include "group.h"
 #include "names.h"
 
+#define MAX_SENDING_MEMBERS 250
 #define SENDER_RIGHTS (ACL_READ | ACL_WRITE | ACL_INSERT)
 
 struct sender_search {
@@ -68,7 +69,7 @@ void folder_senders(struct registry_txn *t, const struct config *config, struct 
 		if (acl_is_group(identifier)) {
 			const json_t *group = group_of_identifier(&s, identifier);
 
-			if (json_get_number(group, "members") <= ADDRESS_MAX_TARGETS)
+			if (json_get_number(group, "members") <= MAX_SENDING_MEMBERS)
 				group_each_member(t, group, add_member_as_sender, &s);
 		} else if (account_by_name(t, config, identifier, &a)) {
 			add_unless_denied(&s, &a);

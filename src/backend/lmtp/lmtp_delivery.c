@@ -15,6 +15,7 @@
 #include "lmtp_suspect.h"
 #include "lmtp_trace.h"
 #include "log.h"
+#include "message_identity.h"
 #include "mime_line_ends.h"
 #include "new_message.h"
 #include "pool.h"
@@ -44,7 +45,7 @@ void lmtp_cmd_data(struct line_session *line, const struct lmtp_command *cmd)
 	}
 	lmtp_drop_body(s);
 	lmtp_trace_write(&s->body, s->from, s->helo, s->client.conn, s->origin, s->backend->server,
-	                 s->line.identity.user != NULL, s->is_utf8);
+	                 s->line.identity.user != NULL, s->is_utf8, s->origin_id);
 	s->body_start = s->body.n;
 	line_session_enter(&s->line, LMTP_BODY);
 	lmtp_say(s, "354 go ahead");
@@ -294,6 +295,19 @@ static void parse_and_submit(struct lmtp_session *s, struct submission *sub)
 	submit_delivery(d);
 }
 
+/* Several users may redirect a message to the same address, and each copy has a queue id of its own. */
+static struct bytes route_of_recipient(const struct lmtp_recipient *r, bool is_redirected, struct submission *sub)
+{
+	const struct bytes address = r->alias.n > 0 ? r->alias : r->address;
+	const struct bytes header = mime_header_of(buffer_bytes(&sub->body));
+
+	if (!is_redirected)
+		return arena_copy(&sub->arena, address);
+	return bytes_of(arena_printf(&sub->arena, "%.*s %.*s %.*s", BYTES_FMT(address),
+	                             BYTES_FMT(sub->intent.origin->queue),
+	                             BYTES_FMT(bytes_sub(mime_field(header, REDIRECT_FIELD), 0, LMTP_MAX_LINE))));
+}
+
 static void deliver(struct lmtp_session *s)
 {
 	struct client *c = &s->client;
@@ -301,6 +315,7 @@ static void deliver(struct lmtp_session *s)
 	struct submission *sub;
 	struct intent_append *in;
 	int64_t now = clock_wall_s();
+	const bool is_redirected = mime_field(mime_header_of(buffer_bytes(&s->body)), REDIRECT_FIELD).p != NULL;
 
 	sub = submission_new(c);
 	c->suspect = sub->request.suspect; /* that copy outlives the envelope */
@@ -315,6 +330,7 @@ static void deliver(struct lmtp_session *s)
 	s->share = (struct inflight_share){ 0 };
 	in->body = buffer_bytes(&sub->body);
 	in->op_id = s->has_op_id ? arena_copy(&sub->arena, bytes_make(s->op_id, sizeof(s->op_id))) : BYTES_NONE;
+	in->also_id = arena_copy(&sub->arena, s->former_id);
 	if (config_switch(b->cfg, "duplicatesuppression"))
 		lmtp_duplicate_name(in, &sub->arena);
 	in->target_count = s->recipient_count;
@@ -324,6 +340,8 @@ static void deliver(struct lmtp_session *s)
 
 		in->targets[i].mailbox = arena_copy(&sub->arena, r->mailbox);
 		in->targets[i].recipient = arena_copy(&sub->arena, r->address);
+		in->targets[i].route = route_of_recipient(r, is_redirected, sub);
+		in->targets[i].is_redirected = is_redirected;
 		in->targets[i].owner = owner_of_target(b, r->mailbox, &sub->arena);
 		in->targets[i].internaldate = now;
 		in->targets[i].quota = lmtp_quota_check(b, r->ignores_quota);
@@ -353,6 +371,7 @@ void lmtp_body_ended(struct lmtp_session *s)
 
 	if (!s->is_over && !s->is_tight)
 		s->size = got.n;
+	lmtp_data_replace_nuls(&s->body);
 	if (s->is_refused) {
 		/* It has had its reply. */
 	} else if (s->is_probe) {
@@ -366,8 +385,6 @@ void lmtp_body_ended(struct lmtp_session *s)
 		atomic_fetch_add(&s->backend->counters.limits_hit, 1);
 		reply_all(s, inflight_cause(s->share.refusal),
 		          arena_printf(&s->arena, "452 4.3.1 %s", s->share.refusal));
-	} else if (bytes_find(got, '\0') < got.n) {
-		reply_all(s, CAUSE_UNNAMED, "554 5.6.0 the message contains NUL octets");
 	} else if (!backend_may_serve(s->backend)) {
 		reply_all(s, CAUSE_UNNAMED,
 		          s->line.identity.is_proxy ? "450 4.3.2 [XNOTMASTER] not the master any more"

@@ -26,6 +26,11 @@ static struct bytes host_of_client(struct bytes client)
 	return client.n == 0 || ip_address_parse(client, &ip) ? client : net_address_host(client);
 }
 
+static struct bytes copy_given_id(struct lmtp_session *s, bool is_given, const uint8_t id[LMTP_OP_ID_SIZE])
+{
+	return is_given ? arena_copy(&s->arena, bytes_make(id, LMTP_OP_ID_SIZE)) : BYTES_NONE;
+}
+
 void lmtp_cmd_mail(struct line_session *line, const struct lmtp_command *cmd)
 {
 	struct lmtp_session *s = lmtp_session_of(line);
@@ -52,6 +57,8 @@ void lmtp_cmd_mail(struct line_session *line, const struct lmtp_command *cmd)
 		s->is_utf8 = cmd->is_utf8;
 		s->has_op_id = cmd->has_op_id;
 		memcpy(s->op_id, cmd->op_id, sizeof(s->op_id));
+		s->origin_id = copy_given_id(s, cmd->has_origin_id, cmd->origin_id);
+		s->former_id = copy_given_id(s, cmd->has_former_id, cmd->former_id);
 		lmtp_say(s, "250 2.1.0 ok");
 	}
 }

@@ -37,6 +37,7 @@ struct lmtp_session {
 	uint64_t began_ns;
 	bool has_op_id;
 	uint8_t op_id[LMTP_OP_ID_SIZE];
+	struct bytes origin_id, former_id; /* as in struct lmtp_command, in the arena; may be empty */
 	struct lmtp_recipient *recipients; /* owned */
 	size_t recipient_count, recipient_cap;
 	struct bytes waiting; /* CREATING: the recipient's address, in the arena */

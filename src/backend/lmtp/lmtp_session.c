@@ -70,7 +70,7 @@ static void cmd_lhlo(struct line_session *line, const struct lmtp_command *cmd)
 	buffer_add_str(&out, "250-" POSITION_CAPABILITY "\r\n");
 	buffer_add_str(
 		&out,
-		"250-IGNOREQUOTA\r\n250-XROOST-ALIAS\r\n250-XROOST-CHECK\r\n250-XROOST-CLIENT\r\n250-XROOST-DATA\r\n250-XROOST-FOLDER\r\n250-XROOST-PROBE\r\n250 XROOST-OP\r\n");
+		"250-IGNOREQUOTA\r\n250-XROOST-ALIAS\r\n250-XROOST-CHECK\r\n250-XROOST-CLIENT\r\n250-XROOST-DATA\r\n250-XROOST-FOLDER\r\n250-XROOST-ORIGIN\r\n250-XROOST-PROBE\r\n250 XROOST-OP\r\n");
 	conn_write_buffer(line->conn, &out);
 }
 

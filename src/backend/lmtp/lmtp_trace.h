@@ -6,8 +6,8 @@
 #include "conn.h"
 
 /* Append Return-Path (RFC 5321 section 4.4) and the Received line of SERVER, for what HELO hands in on C. ORIGIN: the
- * IP address from which a frontend has it; may be empty. */
+ * IP address from which a frontend has it; may be empty. So may ORIGIN_ID, which is of message_identity.h. */
 void lmtp_trace_write(struct buffer *to, struct bytes from, const char *helo, const struct conn *c, struct bytes origin,
-                      const char *server, bool is_authenticated, bool is_utf8);
+                      const char *server, bool is_authenticated, bool is_utf8, struct bytes origin_id);
 
 #endif

@@ -31,6 +31,8 @@
 	  "Path of a UNIX socket for LMTP without a login; the permissions of its directory decide who may deliver" },
 	{ "socketmap_listen", "F", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RESTART | KEY_WORD_LIST | KEY_OF_DAEMON,
 	  "Address at which an MTA looks up domains, recipients, aliases and senders, in Postfix's socketmap protocol" },
+	{ "socketmap_splits_aliases", "F", CONFIG_SWITCH, "no", 0, 0, NULL, KEY_RELOAD | KEY_OF_DAEMON,
+	  "The socketmap `aliases` gives each mailbox of an alias an address of its own, so that the MTA retries and reports it alone" },
 	{ "socketmap_socket", "F", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RESTART | KEY_OF_DAEMON,
 	  "Path of a UNIX socket for the same; the permissions of its directory decide who may connect" },
 	{ "dkim_signer", "FT", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RELOAD | KEY_OF_DAEMON,

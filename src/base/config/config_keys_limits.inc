@@ -101,7 +101,7 @@
 	  "Seconds within which another 64 KiB, or the rest, of a message that an IMAP client has announced must arrive" },
 
 	/* Limits for LMTP and POP3 */
-	{ "lmtp_max_recipients", "BF", CONFIG_NUMBER, "1000", 1, 1u << 20, NULL, KEY_RELOAD,
+	{ "lmtp_max_recipients", "BF", CONFIG_NUMBER, "20000", 1, 1u << 20, NULL, KEY_RELOAD,
 	  "Most recipients of one delivery" },
 	{ "lmtp_login_timeout_s", "BF", CONFIG_NUMBER, "60", 0, 1u << 20, NULL, KEY_RELOAD | KEY_OF_DAEMON,
 	  "Seconds an LMTP client on another host may take to log in; 0: no limit" },

@@ -297,6 +297,22 @@ static bool is_kept(const struct roster *r, bool is_named)
 	return is_named || clock_mono_ms() - r->connected_ms < UNNAMED_KEPT_MS;
 }
 
+/* With the lock held. */
+static bool has_all_daemons(const struct roster *r)
+{
+	return r->directory->is_up && r->awaited.n == 0 && clock_mono_ms() - r->connected_ms >= SETTLED_MS;
+}
+
+bool roster_is_complete(struct roster *r)
+{
+	bool is_complete;
+
+	(void)pthread_mutex_lock(&r->lock);
+	is_complete = has_all_daemons(r);
+	(void)pthread_mutex_unlock(&r->lock);
+	return is_complete;
+}
+
 bool roster_may_have(struct roster *r, struct bytes daemon)
 {
 	const struct roster_daemon *d;
@@ -304,8 +320,7 @@ bool roster_may_have(struct roster *r, struct bytes daemon)
 
 	(void)pthread_mutex_lock(&r->lock);
 	d = map_get(&r->daemons, daemon);
-	may = !r->directory->is_up || r->awaited.n > 0 || clock_mono_ms() - r->connected_ms < SETTLED_MS ||
-	      (d != NULL && is_kept(r, d->is_named));
+	may = !has_all_daemons(r) || (d != NULL && is_kept(r, d->is_named));
 	(void)pthread_mutex_unlock(&r->lock);
 	return may;
 }

@@ -4,6 +4,8 @@
 
 #include "roster.h"
 
+/* Whether the mupdate server is up, and has named everyone. */
+bool roster_is_complete(struct roster *r);
 /* False only if the daemon "SERVER/MEMBER", or "/MEMBER" for a frontend, is certainly not part of the cluster. */
 bool roster_may_have(struct roster *r, struct bytes daemon);
 /* Whether the frontend NAME was up when the mupdate server last reported on it. Then *AT_R has its addresses. */

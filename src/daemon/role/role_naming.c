@@ -8,6 +8,7 @@
 #include "log.h"
 #include "lookup_rules.h"
 #include "naming.h"
+#include "on_demand.h"
 #include "registry.h"
 #include "roster_query.h"
 #include "runner.h"
@@ -22,7 +23,7 @@
 static struct {
 	struct role *role;
 	struct buffer name; /* of this daemon's record */
-	atomic_bool is_published, is_unconfirmed;
+	atomic_bool is_published, is_unconfirmed, do_all_know_targets;
 	json_t *inherited; /* the record whose rules the mupdate server uses */
 	bool has_reported;
 } naming;
@@ -109,6 +110,7 @@ static bool publish_rules(void *arg, struct registry_txn *t, struct fault *why)
 	registry_set_flag(own, NAMING_KNOWS_GROUPS_AND_DOMAINS, true);
 	registry_set_flag(own, NAMING_KNOWS_ACCESS_RULES, true);
 	registry_set_flag(own, NAMING_KNOWS_PASSLIB_HASHES, true);
+	registry_set_flag(own, NAMING_KNOWS_TARGETS, true);
 	registry_set_flag(own, NAMING_RESTRICTS_BACKENDS,
 	                  (naming.role->class->kind == ROSTER_MEMBER || is_login_process(config)) &&
 	                          config_switch(config, "restrict_backends"));
@@ -157,6 +159,35 @@ static bool agrees_with_site(const json_t *site)
 	       json_get_flag(site, NAMING_STRICT) == strict_accounts(naming.role->config);
 }
 
+static bool find_daemon_without_targets(void *found, struct bytes name, const json_t *record)
+{
+	*(bool *)found = !json_get_flag(record, NAMING_KNOWS_TARGETS) && roster_may_have(naming.role->roster, name);
+	return !*(bool *)found;
+}
+
+/* The record of a removed daemon stays, and only the directory can tell that it is gone. An outage must not change the
+ * ids of deliveries, so the last answer holds meanwhile. Returns whether the answer is final. */
+static bool check_who_knows_targets(struct registry_txn *t)
+{
+	const bool is_roster_complete = roster_is_complete(naming.role->roster);
+	bool has_older = false;
+
+	if (on_demand_is_active())
+		return false;
+	if (!accounts_are_kept(t))
+		return true;
+	registry_list(t, NAMING_RECORDS, BYTES_NONE, BYTES_NONE, find_daemon_without_targets, &has_older);
+	if (registry_has_failed(t, NULL) || (has_older && !is_roster_complete))
+		return false;
+	naming.do_all_know_targets = !has_older;
+	return true;
+}
+
+bool role_all_know_targets(void)
+{
+	return naming.do_all_know_targets;
+}
+
 static void check_naming(struct runner_job *job)
 {
 	struct registry_txn *t;
@@ -173,6 +204,8 @@ static void check_naming(struct runner_job *job)
 	naming.is_unconfirmed = naming.is_published && awaits_confirmation(t);
 	is_settled = naming.role->class->kind == ROSTER_MUPDATE ||
 	             (!needs_update && agrees_with_site(naming_of_site(t)));
+	if (naming.role->class->kind == ROSTER_FRONTEND && !check_who_knows_targets(t))
+		is_settled = false;
 	registry_end(&t);
 	runner_wake(job, is_settled ? NAMING_SETTLED_MS : NAMING_CHECK_MS);
 	if (needs_update && registry_can_update() && !role_is_draining(naming.role))

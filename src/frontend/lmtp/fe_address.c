@@ -7,6 +7,8 @@
 #include "registry.h"
 #include "user_name.h"
 
+#define MAX_SOURCE_TARGETS 250 /* addresses of one lookup that LDAP or SQL is asked for */
+
 enum fe_address_result fe_address_defer(struct fe_lookup *l, const char *why)
 {
 	(void)fault_set(&l->why, FAULT_TRANSIENT, "%s", why);
@@ -269,7 +271,7 @@ static enum fe_address_result resolve_address(struct fe_lookup *l, struct regist
 
 	if (!visit_address(l, key, address))
 		return FE_ADDRESS_FOUND;
-	if (depth > ADDRESS_MAX_DEPTH || l->visited.n + l->targets.count > ADDRESS_MAX_TARGETS)
+	if (depth > ADDRESS_MAX_DEPTH || l->visited.n > MAX_SOURCE_TARGETS || l->targets.count > ADDRESS_MAX_TARGETS)
 		return fe_address_defer(l, "the alias has too many targets or levels");
 	if (place != LOCATIONS_FOUND) {
 		const struct bytes alias = alias_find(t, key);
@@ -287,7 +289,7 @@ static enum fe_address_result resolve_address(struct fe_lookup *l, struct regist
 	return resolve_without_alias(l, t, address, place, has_account ? &account : NULL, depth);
 }
 
-static void forget_results(struct fe_lookup *l)
+void fe_lookup_forget(struct fe_lookup *l)
 {
 	map_fini(&l->visited);
 	arena_fini(&l->arena);
@@ -345,7 +347,7 @@ enum fe_address_result fe_address_resolve(struct fe_lookup *l, struct bytes addr
 		return fe_address_defer(l, "the mailbox list is not there yet");
 	if (naming_misreads(l->fe->config, address))
 		return fe_address_defer(l, NAMING_DEFERRAL_TEXT);
-	forget_results(l);
+	fe_lookup_forget(l);
 	l->address = unmarked_address(l, address);
 	t = registry_read();
 	result = resolve_address(l, t, l->address, 1);
@@ -401,5 +403,5 @@ void fe_lookup_end(struct fe_lookup *l)
 	timer_free(&l->retry);
 	l->fetch = (struct on_demand_wait){ 0 };
 	sources_end(&l->asker);
-	forget_results(l);
+	fe_lookup_forget(l);
 }

@@ -44,7 +44,7 @@ struct fe_lookup {
 };
 
 /* For a RCPT: call ADD with each mailbox, or with none unless the result is FE_ADDRESS_FOUND. ADD owns the recipient's
- * strings. */
+ * strings. A target of an alias that cannot receive mail now has its reply already. */
 typedef void fe_recipient_fn(void *arg, const struct fe_recipient *r);
 enum fe_address_result fe_address_route(struct fe_lookup *l, struct bytes address, fe_recipient_fn *add, void *arg);
 /* Set the targets, whose mailboxes need not be ready. Unless IS_DELIVERY, a postmaster may have none. */
@@ -61,6 +61,8 @@ enum fe_address_result fe_lookup_check(struct fe_lookup *l, uint64_t mark, enum 
 enum fe_address_result fe_lookup_confirm_unknown(struct fe_lookup *l);
 /* Set WHY, which the sender may see, and return FE_ADDRESS_DEFERRED. */
 enum fe_address_result fe_address_defer(struct fe_lookup *l, const char *why);
+/* Free the results, but keep the answers of LDAP or SQL. */
+void fe_lookup_forget(struct fe_lookup *l);
 /* Free the results and cancel the wake. L can be used again. */
 void fe_lookup_end(struct fe_lookup *l);
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "fe_address_target.h"
 #include "log.h"
 #include "trace.h"
 
@@ -49,78 +50,78 @@ static bool reaches_target(struct fe_lookup *l, struct bytes address, const stru
 	return reaches;
 }
 
-/* The caller ends *R with fe_recipient_fini() in any case. */
-static enum fe_address_result route_target(struct fe_lookup *l, const struct address_target *target, struct bytes from,
-                                           struct fe_recipient *r)
+/* NULL: R has its server. */
+static const char *find_obstacle(struct fe_lookup *l, const struct address_target *target, struct fe_recipient *r)
 {
-	const struct bytes address = l->is_direct ? from : address_of_target(l, target, from);
 	enum locations_result place = LOCATIONS_NONE;
 
-	*r = (struct fe_recipient){ .address = bytes_to_str(address),
-		                    .alias = l->is_direct ? NULL : bytes_to_str(from) };
-	if (target->kind == TARGET_FORWARD)
-		return l->is_local_only
-		               ? FE_ADDRESS_UNKNOWN
-		               : fe_address_defer(l, "this alias forwards to other sites, so the MTA has to look it "
-		                                     "up in the socketmap \"aliases\"");
-	if (l->is_direct || reaches_target(l, address, target))
-		place = fe_lmtp_route(l->fe, address, r);
+	if (l->is_direct || reaches_target(l, bytes_of(r->address), target))
+		place = fe_lmtp_route(l->fe, bytes_of(r->address), r);
 	else if (target->kind == TARGET_ACCOUNT)
-		return fe_address_defer(l, "a target of this alias has a name that cannot receive mail");
-	if (target->kind == TARGET_ACCOUNT && strcmp(target->value, target->user) != 0) {
-		r->account = must_strdup(target->value);
-		r->user = must_strdup(target->user);
-	}
+		return "a target of this alias has a name that cannot receive mail";
 	if (place == LOCATIONS_FOUND)
-		return FE_ADDRESS_FOUND;
+		return NULL;
 	if (place == LOCATIONS_UNKNOWN)
-		return fe_address_defer(l, "that mailbox is not known now, try again later");
+		return "that mailbox is not known now, try again later";
 	if (place == LOCATIONS_FAILED)
-		return fe_address_defer(l, "the mailbox is not ready, try again later");
-	log_event(LOG_WARNING, "frontend.alias.no_mailbox", LOG_BYTES("alias", trace_censor(from)),
-	          LOG_BYTES("target", trace_censor(address)));
-	/* Unlike an account, a folder leaves no record of its deletion, and an IMAP client may only have renamed it. */
-	return target->kind == TARGET_FOLDER ? fe_address_defer(l, "a shared folder of this alias does not exist")
-	                                     : FE_ADDRESS_UNKNOWN;
+		return "the mailbox is not ready, try again later";
+	log_event(LOG_WARNING, "frontend.alias.no_mailbox", LOG_BYTES("alias", trace_censor(l->address)),
+	          LOG_BYTES("target", trace_censor(bytes_of(r->address))));
+	return target->kind == TARGET_FOLDER ? "a shared folder of this alias does not exist"
+	                                     : "a user of this alias has no INBOX";
 }
 
-/* No target gets the message until all can, because the MTA can only repeat the delivery for all of them. */
-static enum fe_address_result route_targets(struct fe_lookup *l, struct bytes from, fe_recipient_fn *add, void *arg)
+static struct fe_recipient route_target(struct fe_lookup *l, const struct address_target *target)
 {
-	struct fe_recipient *all = arena_array(&l->arena, l->targets.count + 1, sizeof(*all));
-	enum fe_address_result result = FE_ADDRESS_FOUND;
-	size_t count = 0;
+	struct fe_recipient r = { 0 };
+	const char *obstacle;
 
-	for (size_t i = 0; i < l->targets.count && result != FE_ADDRESS_DEFERRED; i++) {
-		result = route_target(l, &l->targets.at[i], from, &all[count]);
-		if (result == FE_ADDRESS_FOUND)
-			count++;
-		else
-			fe_recipient_fini(&all[count]);
+	r.address = bytes_to_str(l->is_direct ? l->address : address_of_target(l, target, l->address));
+	if (!l->is_direct)
+		r.alias = bytes_to_str(l->address);
+	if (target->kind == TARGET_ACCOUNT && strcmp(target->value, target->user) != 0) {
+		r.account = must_strdup(target->value);
+		r.user = must_strdup(target->user);
 	}
-	for (size_t i = 0; i < count; i++) {
-		if (result == FE_ADDRESS_DEFERRED)
-			fe_recipient_fini(&all[i]);
-		else
-			add(arg, &all[i]);
+	obstacle = find_obstacle(l, target, &r);
+	if (obstacle != NULL)
+		fe_recipient_defer(&r, obstacle);
+	return r;
+}
+
+static enum fe_address_result route_targets(struct fe_lookup *l, fe_recipient_fn *add, void *arg)
+{
+	const size_t forwards = address_targets_count(&l->targets, TARGET_FORWARD);
+
+	if (forwards > 0 && !l->is_local_only)
+		return fe_address_defer(l, "this alias forwards to other sites, so the MTA has to look it up in the "
+		                           "socketmap \"aliases\"");
+	for (const struct address_target *t = l->targets.at; t < l->targets.at + l->targets.count; t++) {
+		struct fe_recipient r;
+
+		if (t->kind == TARGET_FORWARD)
+			continue;
+		r = route_target(l, t);
+		add(arg, &r);
 	}
-	return result == FE_ADDRESS_DEFERRED ? result : count > 0 ? FE_ADDRESS_FOUND : FE_ADDRESS_UNKNOWN;
+	return forwards < l->targets.count ? FE_ADDRESS_FOUND : FE_ADDRESS_UNKNOWN;
 }
 
 enum fe_address_result fe_address_route(struct fe_lookup *l, struct bytes address, fe_recipient_fn *add, void *arg)
 {
+	const bool is_target = target_address_has_prefix(address);
 	struct fe_recipient r = { 0 };
 	enum fe_address_result result;
 
-	if (!sources_are_used() && locations_is_ready(l->fe->locations) &&
+	if (!is_target && !sources_are_used() && locations_is_ready(l->fe->locations) &&
 	    fe_lmtp_route(l->fe, address, &r) == LOCATIONS_FOUND) {
 		r.address = bytes_to_str(address);
 		add(arg, &r);
 		return FE_ADDRESS_FOUND;
 	}
-	result = fe_address_resolve(l, address);
+	result = is_target ? fe_target_resolve(l, address) : fe_address_resolve(l, address);
 	/* Both addresses of a target have to fit into one command to its backend. */
 	if (result == FE_ADDRESS_FOUND && !l->is_direct && l->address.n > ADDRESS_MAX_LENGTH)
 		return FE_ADDRESS_UNKNOWN;
-	return result == FE_ADDRESS_FOUND ? route_targets(l, l->address, add, arg) : result;
+	return result == FE_ADDRESS_FOUND ? route_targets(l, add, arg) : result;
 }

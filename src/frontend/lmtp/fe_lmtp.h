@@ -25,9 +25,10 @@ struct fe_message {
 	char *mail;                  /* the argument of MAIL: "<address>" */
 	bool is_utf8;                /* it came with SMTPUTF8 */
 	char op_id[FRONTEND_ID_SIZE];
+	char origin_id[FRONTEND_ID_SIZE], former_id[FRONTEND_ID_SIZE]; /* as in struct lmtp_command; may be empty */
 	char *origin; /* the client's address and port, for Received and the log; owned */
 };
-/* The caller sets share, op_id and origin. */
+/* The caller sets share, the ids and origin. */
 struct fe_message *fe_message_new(struct frontend *fe, struct bytes from, bool is_utf8, struct bytes body);
 void fe_message_unref(struct fe_message *m);
 
@@ -47,6 +48,8 @@ struct fe_recipient {
 };
 
 void fe_recipient_fini(struct fe_recipient *r);
+/* Defer R, a target of an alias, before any server is asked. */
+void fe_recipient_defer(struct fe_recipient *r, const char *why);
 
 /* fe_lmtp_alias.c: an alias has one RCPT and one reply, but several recipients. */
 
@@ -59,10 +62,6 @@ size_t fe_recipients_of_rcpt(const struct fe_recipient *first, size_t count);
 struct fe_recipient *fe_recipients_verdict(struct fe_recipient *first, size_t count);
 /* Whether R's account was renamed or deleted after the RCPT, so that R's address may be somebody else's by now. */
 bool fe_recipient_is_outdated(const struct fe_recipient *r);
-/* Replace ID by one that is the same whenever an MTA repeats the delivery of BODY, so that mailboxes recognize the
- * message. That is done if BODY IS_UNIQUE to one message of the MTA, or if an alias has several targets. */
-void fe_lmtp_repeatable_id(struct bytes from, const struct fe_recipient *recipients, size_t count, struct bytes body,
-                           bool is_unique, char id[FRONTEND_ID_SIZE]);
 
 /* The delivery of one message to the recipients on one server. */
 struct fe_delivery;
@@ -110,7 +109,7 @@ struct lmtp_link {
 	bool is_shed;    /* the backend has refused it because of a limit */
 	bool is_refused; /* it has rejected the frontend's account */
 	struct lmtp_extensions {
-		bool op, check, folder, alias, client, data_at_once, probe, utf8, tls;
+		bool op, check, folder, alias, client, data_at_once, origin, probe, utf8, tls;
 	} has;
 };
 /* Open one to SERVER's member at ADDRESS. The caller sets its pool, to which it reports its login or its failure. */

@@ -1,17 +1,12 @@
-/* fe_lmtp_alias.c - one reply for all targets of an alias, and an operation id that outlasts the MTA's attempts. */
-#include <openssl/evp.h>
+/* fe_lmtp_alias.c - the joint reply for all targets of an alias that the MTA has not split. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <xxhash.h>
 
 #include "account.h"
 #include "fe_lmtp.h"
 #include "registry.h"
-#include "trace.h"
 
-#define SHA256_MAX_BODY (64u << 10) /* bytes; the rest of a message gets a faster hash */
-#define REASON_MAX 150              /* bytes of a target's reply that are kept */
+#define REASON_MAX 150 /* bytes of a target's reply that are kept */
 
 struct bytes fe_recipient_rcpt(const struct fe_recipient *r)
 {
@@ -64,39 +59,4 @@ bool fe_recipient_is_outdated(const struct fe_recipient *r)
 	              strcmp(account.name, r->user) != 0;
 	registry_end(&t);
 	return is_outdated;
-}
-
-static bool may_matter_to_scripts(const struct fe_recipient *r)
-{
-	return r->alias != NULL || strchr(r->address, '+') != NULL;
-}
-
-/* The id covers as few recipients as possible, because the MTA repeats only those that have failed. It needs aliases
- * and details, since a script that discards the message for one of them may keep it for another. But an alias with
- * several targets is repeated even for the targets that have the message, so its id must not depend on other RCPTs. */
-void fe_lmtp_repeatable_id(struct bytes from, const struct fe_recipient *recipients, size_t count, struct bytes body,
-                           bool is_unique, char id[FRONTEND_ID_SIZE])
-{
-	uint8_t digest[EVP_MAX_MD_SIZE];
-	struct buffer text = { 0 };
-	bool has_shared_rcpt;
-
-	for (size_t i = 1; i < count; i++) {
-		if (recipients[i].shares_rcpt && !recipients[i - 1].shares_rcpt)
-			buffer_add_bytes32(&text, fe_recipient_rcpt(&recipients[i]));
-	}
-	has_shared_rcpt = text.n > 0;
-	if (!has_shared_rcpt && !is_unique)
-		return;
-	for (size_t i = 0; !has_shared_rcpt && i < count; i++) {
-		if (may_matter_to_scripts(&recipients[i]))
-			buffer_add_bytes32(&text, fe_recipient_rcpt(&recipients[i]));
-	}
-	buffer_add_bytes32(&text, from);
-	buffer_add_bytes32(&text, bytes_sub(body, 0, SHA256_MAX_BODY));
-	buffer_add_u64le(&text, XXH3_64bits(body.p, body.n));
-	if (EVP_Digest(text.p, text.n, digest, NULL, EVP_sha256(), NULL) != 1)
-		abort();
-	buffer_fini(&text);
-	trace_id_write(digest, id);
 }

@@ -97,6 +97,14 @@ static void answer(struct fe_recipient *r, enum outcome outcome, const char *rep
 	(void)snprintf(r->reply, sizeof(r->reply), "%s", reply);
 }
 
+void fe_recipient_defer(struct fe_recipient *r, const char *why)
+{
+	char reply[256];
+
+	(void)snprintf(reply, sizeof(reply), "451 4.3.0 %s", why);
+	answer(r, outcome_of_scope(cause_scope(CAUSE_NOT_READY)), reply);
+}
+
 static void free_delivery(struct fe_delivery *d)
 {
 	lmtp_lease_end(&d->lease, false);
@@ -273,6 +281,10 @@ static void on_ready(void *arg)
 		buffer_addf(&out, " XROOST-CLIENT=%s", d->message->origin);
 	if (d->lease.link->has.op)
 		buffer_addf(&out, " XROOST-OP=%s", d->message->op_id);
+	if (d->lease.link->has.origin && d->message->origin_id[0] != '\0')
+		buffer_addf(&out, " XROOST-ORIGIN=%s", d->message->origin_id);
+	if (d->lease.link->has.origin && d->message->former_id[0] != '\0')
+		buffer_addf(&out, " XROOST-FORMER=%s", d->message->former_id);
 	buffer_add_str(&out, "\r\n");
 	d->sent_count = d->accepted_count = d->replies = 0;
 	d->is_sent = true;

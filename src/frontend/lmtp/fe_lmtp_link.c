@@ -41,6 +41,7 @@ static void lhlo_reply(struct lmtp_link *l, const struct lmtp_reply *r)
 	l->has.alias |= bytes_equal_nocase_str(r->text, "XROOST-ALIAS");
 	l->has.client |= bytes_equal_nocase_str(r->text, "XROOST-CLIENT");
 	l->has.data_at_once |= bytes_equal_nocase_str(r->text, "XROOST-DATA");
+	l->has.origin |= bytes_equal_nocase_str(r->text, "XROOST-ORIGIN");
 	l->has.probe |= bytes_equal_nocase_str(r->text, "XROOST-PROBE");
 	l->base.position.is_offered |= bytes_equal_nocase_str(r->text, POSITION_CAPABILITY);
 	l->has.utf8 |= bytes_equal_nocase_str(r->text, "SMTPUTF8");

@@ -34,6 +34,8 @@ static void finish(struct fe_lmtp *s)
 		count = fe_recipients_of_rcpt(&s->rcpts[i], s->rcpt_count - i);
 		r = fe_recipients_verdict(&s->rcpts[i], count);
 		(void)atomic_fetch_add(r->reply[0] == '2' ? &s->fe->accepted : &s->fe->refused, 1);
+		if (r->reply[0] != '4')
+			fe_lmtp_finish_rcpt(s, r);
 		fe_lmtp_verdict(s, fe_recipient_rcpt(r), r, r->reply);
 	}
 	free(s->deliveries);
@@ -58,24 +60,13 @@ static void delivered(void *arg)
 		finish(s);
 }
 
-/* The Postfix of this host begins each message with a queue id that no sender can choose. It delivers a message again
- * after a power failure, and so does a host that has taken the message over. */
-static bool has_own_queue_id(const struct fe_lmtp *s)
-{
-	return s->queue.n > 0 && config_string(s->fe->config, "queue_socket") != NULL && conn_is_loopback(s->line.conn);
-}
-
 static void deliver(struct fe_lmtp *s)
 {
 	struct fe_message *m = fe_message_new(s->fe, buffer_bytes(&s->from), s->is_utf8, buffer_bytes(&s->body));
 	struct fe_recipient **group = must_calloc(s->rcpt_count, sizeof(*group));
 	bool *taken = must_calloc(s->rcpt_count, sizeof(*taken));
 
-	/* Without a Message-ID or a queue id, two messages may be equal. */
-	if (s->msgid.n > 0 || s->queue.n > 0)
-		fe_lmtp_repeatable_id(buffer_bytes(&s->from), s->rcpts, s->rcpt_count, buffer_bytes(&s->body),
-		                      has_own_queue_id(s), s->id);
-	memcpy(m->op_id, s->id, sizeof(m->op_id));
+	fe_lmtp_identify(s, m);
 	m->share = s->share;
 	s->share = (struct inflight_share){ 0 };
 	m->origin = must_strdup(conn_peer(s->line.conn));
@@ -89,10 +80,11 @@ static void deliver(struct fe_lmtp *s)
 		struct fe_lmtp_waiter *w;
 		size_t count = 0;
 
-		if (taken[i])
+		if (taken[i] || s->rcpts[i].is_answered)
 			continue;
 		for (size_t k = i; k < s->rcpt_count; k++) {
-			if (!taken[k] && strcmp(s->rcpts[k].server, s->rcpts[i].server) == 0) {
+			if (!taken[k] && !s->rcpts[k].is_answered &&
+			    strcmp(s->rcpts[k].server, s->rcpts[i].server) == 0) {
 				taken[k] = true;
 				group[count++] = &s->rcpts[k];
 			}
@@ -116,6 +108,7 @@ static void end_of_data(struct fe_lmtp *s)
 		fe_lmtp_probe_end(s);
 		return;
 	}
+	lmtp_data_replace_nuls(&s->body);
 	name_message(s);
 	if (s->no_room != NULL) {
 		(void)snprintf(text, sizeof(text), "452 4.3.1 %s", s->no_room);

@@ -6,6 +6,8 @@
 #include "naming.h"
 
 #define PIPELINED_MAX (64u << 10) /* bytes of waiting commands among which DATA is looked for */
+/* The filter keeps spam from an alias's outside addresses by turning the alias into its local form. */
+#define SPAM_NOT_FORWARDED "550 5.7.1 the message looks like spam, so this address does not forward it"
 #define TOO_MANY_RECIPIENTS "452 4.5.3 too many recipients (limit: lmtp_max_recipients)"
 
 void fe_lmtp_drop_recipients(struct fe_lmtp *s, size_t first)
@@ -62,12 +64,26 @@ static void add_recipient(void *arg, const struct fe_recipient *r)
 	s->rcpts[s->rcpt_count++] = *r;
 }
 
+static bool are_all_deferred(const struct fe_lmtp *s, size_t first)
+{
+	for (size_t i = first; i < s->rcpt_count; i++) {
+		if (!s->rcpts[i].is_answered)
+			return false;
+	}
+	return true;
+}
+
 /* The recipients from FIRST on are those of the latest RCPT. */
 static void accept_rcpt(struct fe_lmtp *s, size_t first, bool ignores_quota)
 {
 	if (s->rcpt_count > config_number(s->fe->config, "lmtp_max_recipients")) {
 		fe_lmtp_drop_recipients(s, first);
 		line_session_reply(&s->line, TOO_MANY_RECIPIENTS);
+		return;
+	}
+	if (are_all_deferred(s, first)) {
+		fe_lmtp_verdict(s, fe_recipient_rcpt(&s->rcpts[first]), &s->rcpts[first], s->rcpts[first].reply);
+		fe_lmtp_drop_recipients(s, first);
 		return;
 	}
 	for (size_t i = first; i < s->rcpt_count; i++) {
@@ -94,6 +110,8 @@ static bool look_up_rcpt(struct fe_lmtp *s, struct bytes address, bool ignores_q
 	line_session_enter(&s->line, LINE_COMMAND);
 	if (result == FE_ADDRESS_FOUND) {
 		accept_rcpt(s, first, ignores_quota);
+	} else if (result == FE_ADDRESS_UNKNOWN && s->lookup.is_local_only && s->lookup.targets.count > 0) {
+		fe_lmtp_verdict(s, address, NULL, SPAM_NOT_FORWARDED);
 	} else if (result == FE_ADDRESS_UNKNOWN) {
 		fe_lmtp_verdict(s, address, NULL, naming_guard_reply(s->fe->config, "550 5.1.1 no such mailbox"));
 	} else {

@@ -29,6 +29,7 @@ void fe_lmtp_reset(struct fe_lmtp *s)
 	s->rcpt_cap = 0;
 	s->has_mail = s->is_over_size = s->skips_checks = false;
 	s->no_room = NULL;
+	s->unfinished_hash = 0;
 	s->probe_id[0] = '\0';
 	buffer_fini(&s->from);
 	buffer_fini(&s->waiting);

@@ -42,6 +42,7 @@ struct fe_lmtp {
 	struct fe_check *check;          /* while FLMTP_CHECKING */
 	bool skips_checks;               /* for the rest of this transaction */
 	char probe_id[FRONTEND_ID_SIZE]; /* of the transaction's only recipient, if that is a probe's; else empty */
+	uint64_t unfinished_hash;        /* of a message whose origin is kept for its next attempt; else 0 */
 	struct fe_delivery **deliveries;
 	struct fe_lmtp_waiter *waiters; /* one for each of them */
 	size_t delivery_count, deliveries_left;
@@ -88,6 +89,13 @@ void fe_lmtp_cmd_data(struct line_session *line, const struct lmtp_command *cmd)
 bool fe_lmtp_read_body(struct fe_lmtp *s);
 /* For a session that ends while its message is being delivered. */
 void fe_lmtp_cancel_deliveries(struct fe_lmtp *s);
+
+/* fe_lmtp_identity.c */
+
+/* Set the ids of S and of M, which has its message. */
+void fe_lmtp_identify(struct fe_lmtp *s, struct fe_message *m);
+/* The MTA will not repeat the RCPT of R. */
+void fe_lmtp_finish_rcpt(const struct fe_lmtp *s, const struct fe_recipient *r);
 
 /* fe_lmtp_turns.c */
 

@@ -1,9 +1,11 @@
 layer_sources += files(
   'fe_address.c',
   'fe_address_route.c',
+  'fe_address_target.c',
   'fe_lmtp_alias.c',
   'fe_lmtp_check.c',
   'fe_lmtp_delivery.c',
+  'fe_lmtp_identity.c',
   'fe_lmtp_link.c',
   'fe_lmtp_message.c',
   'fe_lmtp_pool.c',

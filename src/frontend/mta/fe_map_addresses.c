@@ -1,12 +1,14 @@
 /* fe_map_addresses.c - the maps of the site's domains and addresses. */
 #include <string.h>
 
+#include "fe_address_target.h"
 #include "fe_map_private.h"
 #include "fe_srs.h"
 #include "folder_senders.h"
 #include "mail_path.h"
 #include "probe_address.h"
 #include "registry.h"
+#include "role_naming.h"
 
 enum fe_address_result fe_map_domains(struct fe_lookup *l, struct bytes key, struct buffer *value)
 {
@@ -15,12 +17,14 @@ enum fe_address_result fe_map_domains(struct fe_lookup *l, struct bytes key, str
 }
 
 /* Postfix also looks up the addresses of other sites, which must not match a user or an alias by their local part.
- * No catch-all applies to a probe. */
+ * No catch-all applies to a probe, or to the address of a target. */
 static enum fe_address_result resolve_own_address(struct fe_lookup *l, struct bytes address)
 {
-	const enum fe_address_result result = probe_address_id(address, NULL) ? FE_ADDRESS_UNKNOWN
-	                                                                      : fe_address_is_ours(l, address);
+	enum fe_address_result result;
 
+	if (probe_address_id(address, NULL) || target_address_has_prefix(address))
+		return FE_ADDRESS_UNKNOWN;
+	result = fe_address_is_ours(l, address);
 	return result == FE_ADDRESS_FOUND ? fe_address_resolve(l, address) : result;
 }
 
@@ -42,6 +46,8 @@ enum fe_address_result fe_map_recipients(struct fe_lookup *l, struct bytes key, 
 	}
 	if (fe_srs_is_reserved(l->fe->config, key))
 		return FE_ADDRESS_UNKNOWN; /* the alias map has the valid ones */
+	if (target_address_has_prefix(key))
+		return FE_ADDRESS_UNKNOWN; /* no sender may use it */
 	result = has_domains ? resolve_own_address(l, key) : fe_address_resolve(l, key);
 	if (!l->is_local_only)
 		(void)lmtp_address_write(value, key);
@@ -65,31 +71,69 @@ static void add_local_only_address(struct buffer *list, struct bytes address)
 	buffer_fini(&marked);
 }
 
-/* Only aliases that forward are found; LMTP expands the others, so that Sieve sees them. The local form maps to itself,
- * which ends Postfix's recursion before it tries the address without its detail. */
-enum fe_address_result fe_map_forwards(struct fe_lookup *l, struct bytes key, struct buffer *value)
+static void add_outside_addresses(const struct fe_lookup *l, struct buffer *list)
+{
+	for (size_t i = 0; !l->is_local_only && i < l->targets.count; i++) {
+		if (l->targets.at[i].kind == TARGET_FORWARD)
+			add_to_list(list, l->targets.at[i].value);
+	}
+}
+
+/* False: LMTP has to expand the alias. */
+static bool add_target_addresses(struct fe_lookup *l, struct buffer *list)
+{
+	struct registry_txn *t;
+	struct srs_site site;
+	bool is_added = false;
+
+	if (!config_switch(l->fe->config, "socketmap_splits_aliases") || !role_all_know_targets())
+		return false;
+	t = registry_read();
+	site = fe_site_key(t);
+	if (site.key.n == 0)
+		fe_srs_request_key(t);
+	else
+		is_added = fe_targets_write(l, &site, list);
+	registry_end(&t);
+	return is_added;
+}
+
+/* The local form is valid only for an alias that forwards. It maps to itself unless it is split, which ends Postfix's
+ * recursion before it tries the address without its detail. A single mailbox has its own reply anyway. */
+static enum fe_address_result expand_for_mta(struct fe_lookup *l, struct bytes key, bool may_split,
+                                             struct buffer *value)
 {
 	enum fe_address_result result;
-	size_t forwards = 0;
+	size_t forwards, mailboxes;
 
 	if (fe_srs_is_reserved(l->fe->config, key))
 		return fe_srs_resolve(l, key, value);
 	result = resolve_own_address(l, key);
-	for (size_t i = 0; result == FE_ADDRESS_FOUND && i < l->targets.count; i++) {
-		if (l->targets.at[i].kind != TARGET_FORWARD)
-			continue;
-		forwards++;
-		if (!l->is_local_only)
-			add_to_list(value, l->targets.at[i].value);
-	}
-	if (forwards > 0 && forwards < l->targets.count)
+	if (result != FE_ADDRESS_FOUND)
+		return result;
+	forwards = address_targets_count(&l->targets, TARGET_FORWARD);
+	add_outside_addresses(l, value);
+	mailboxes = l->targets.count - forwards;
+	if (mailboxes == 0 || (forwards == 0 && l->is_local_only))
+		return FE_ADDRESS_FOUND;
+	if (may_split && mailboxes > 1 && add_target_addresses(l, value))
+		return FE_ADDRESS_FOUND;
+	if (forwards > 0)
 		add_local_only_address(value, l->address);
-	return result;
+	return FE_ADDRESS_FOUND;
 }
 
+enum fe_address_result fe_map_forwards(struct fe_lookup *l, struct bytes key, struct buffer *value)
+{
+	return expand_for_mta(l, key, false, value);
+}
+
+/* The address of one target is not found, so Postfix queues it as it is, and refuses it from a sender. */
 enum fe_address_result fe_map_aliases(struct fe_lookup *l, struct bytes key, struct buffer *value)
 {
-	return fe_map_forwards(l, key, value);
+	if (target_address_has_prefix(key))
+		return fe_targets_write_rest(l, key, value);
+	return expand_for_mta(l, key, true, value);
 }
 
 static enum fe_address_result add_folder_senders(struct fe_lookup *l, const char *folder,

@@ -11,6 +11,7 @@
 #include "pool.h"
 #include "separation.h"
 #include "socketmap.h"
+#include "target_address.h"
 
 struct fe_socketmap {
 	struct mta_session mta;
@@ -51,6 +52,8 @@ static const struct map_row {
 static enum fe_address_result look_up_address(fe_map_fn *fn, struct fe_lookup *l, struct bytes key,
                                               struct buffer *value)
 {
+	const bool is_target = target_address_has_prefix(bytes_from(key, bytes_starts(key, BYTES_LIT("\"")) ? 1 : 0));
+	const size_t max_length = is_target ? SOCKETMAP_MAX_REQUEST : ADDRESS_MAX_LENGTH;
 	enum fe_address_result result = FE_ADDRESS_UNKNOWN;
 	struct buffer line = { 0 };
 	struct arena a = { 0 };
@@ -60,7 +63,7 @@ static enum fe_address_result look_up_address(fe_map_fn *fn, struct fe_lookup *l
 	buffer_add_str(&line, "RCPT TO:<");
 	buffer_add(&line, key);
 	buffer_add_u8(&line, '>');
-	if (key.n <= ADDRESS_MAX_LENGTH && lmtp_command_parse(buffer_bytes(&line), &a, &rcpt, &why) == LMTP_PARSE_OK &&
+	if (key.n <= max_length && lmtp_command_parse(buffer_bytes(&line), &a, &rcpt, &why) == LMTP_PARSE_OK &&
 	    address_split(rcpt.address).domain.n > 0 && rcpt.address.p[0] != '@')
 		result = fn(l, rcpt.address, value);
 	arena_fini(&a);

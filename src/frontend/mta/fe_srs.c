@@ -1,9 +1,10 @@
-/* fe_srs.c - rewrites and restores envelope senders. The key is created when the site first forwards a message. */
+/* fe_srs.c - rewrites and restores envelope senders. The key is created when the site first needs it. */
 #include "fe_srs.h"
 
 #include <sys/random.h>
 
 #include "clock.h"
+#include "fe_address_target.h"
 #include "fe_map_private.h"
 #include "naming.h"
 #include "registry.h"
@@ -23,12 +24,11 @@ static struct bytes srs_domain(const struct config *config)
 /* The key is lent by T, and is empty if there is none. */
 static struct srs_site read_srs_site(struct registry_txn *t, const struct config *config)
 {
-	return (struct srs_site){
-		.key = bytes_of(json_get_text(registry_peek(t, SITE_RECORDS, BYTES_LIT(SRS_RECORD)), "key")),
-		.former_keys = json_get_bytes(registry_peek(t, SITE_RECORDS, BYTES_LIT(SRS_RECORD)), "former_keys"),
-		.domain = srs_domain(config),
-		.now = (uint64_t)clock_wall_s(),
-	};
+	struct srs_site site = fe_site_key(t);
+
+	site.domain = srs_domain(config);
+	site.now = (uint64_t)clock_wall_s();
+	return site;
 }
 
 /* The same for decoding ADDRESS, whose hash does not cover its domain. */
@@ -68,14 +68,18 @@ struct runner_job fe_srs_job = {
 	.keeps_retry_pause = true,
 };
 
-/* The miss makes the lookup repeat for a few seconds, until the key has arrived. */
+void fe_srs_request_key(struct registry_txn *t)
+{
+	if (!registry_can_update() || !accounts_are_kept(t))
+		return;
+	is_srs_key_wanted = true;
+	runner_wake_now(&fe_srs_job);
+	on_demand_count_miss();
+}
+
 static enum fe_address_result await_srs_key(struct fe_lookup *l, struct registry_txn *t)
 {
-	if (registry_can_update() && accounts_are_kept(t)) {
-		is_srs_key_wanted = true;
-		runner_wake_now(&fe_srs_job);
-		on_demand_count_miss();
-	}
+	fe_srs_request_key(t);
 	return fe_address_defer(l, "the key for forwarded mail is not available yet, try again later");
 }
 

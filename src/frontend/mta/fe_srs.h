@@ -11,6 +11,9 @@ bool fe_srs_is_reserved(const struct config *config, struct bytes address);
 enum fe_address_result fe_srs_resolve(struct fe_lookup *l, struct bytes address, struct buffer *value);
 /* Append the original sender if this site has rewritten SENDER, and otherwise SENDER. Any thread. */
 void fe_srs_restore_sender(const struct config *config, struct bytes sender, struct buffer *to);
+/* Have the missing key created, if that is possible now. The current lookup is then repeated for a few seconds, until
+ * the key has arrived. */
+void fe_srs_request_key(struct registry_txn *t);
 /* Creates the key (runner.h). */
 extern struct runner_job fe_srs_job;
 

@@ -16,6 +16,7 @@
 #include "policy_request.h"
 #include "sending.h"
 #include "smtp_sessions.h"
+#include "target_address.h"
 
 #define NO_OBJECTION "DUNNO"
 
@@ -174,7 +175,7 @@ static bool answer_incoming(struct fe_policy *s, const struct policy_request *r)
 	enum fe_address_result result;
 
 	if (!bytes_equal_str(r->state, "RCPT") || r->recipient.n == 0 || r->recipient.n > ADDRESS_MAX_LENGTH ||
-	    naming_misreads(s->mta.lookup.fe->config, r->recipient))
+	    target_address_has_prefix(r->recipient) || naming_misreads(s->mta.lookup.fe->config, r->recipient))
 		return answer_policy(s, NO_OBJECTION);
 	result = fe_address_is_ours(&s->mta.lookup, r->recipient);
 	if (result == FE_ADDRESS_FOUND)
@@ -182,7 +183,7 @@ static bool answer_incoming(struct fe_policy *s, const struct policy_request *r)
 	if (result == FE_ADDRESS_DEFERRED && s->mta.lookup.is_disputed && on_demand_mark() == mark)
 		return defer_disputed_recipient(s);
 	if (result == FE_ADDRESS_FOUND && on_demand_mark() == mark && s->recipient_count == 1 &&
-	    s->recipient.folder == NULL)
+	    s->recipient.folder == NULL && !s->recipient.is_answered)
 		begin_quota_check(s, r);
 	return s->check == NULL && answer_policy(s, NO_OBJECTION);
 }

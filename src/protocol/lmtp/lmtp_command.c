@@ -51,7 +51,7 @@ static bool skip_route(struct cursor *c)
 }
 
 /* Read the inside of "<...>", a quoted local part included, up to and with the '>'. */
-static bool take_path(struct cursor *c, struct arena *a, struct bytes *address_r)
+static bool take_path(struct cursor *c, bool is_sender, struct arena *a, struct bytes *address_r)
 {
 	uint8_t *to = arena_alloc(a, cursor_left(c));
 	size_t n = 0;
@@ -71,6 +71,9 @@ static bool take_path(struct cursor *c, struct arena *a, struct bytes *address_r
 		}
 		if (byte == '\\' && is_quoted && !cursor_u8(c, &byte))
 			return false;
+		/* MTAs accept such a sender, so a refusal would bounce the message. */
+		if (is_sender && is_quoted && (byte < ' ' || byte == 0x7f))
+			byte = '?';
 		if (byte < ' ' || byte == 0x7f || (byte == ' ' && !is_quoted) || (byte == '<' && !is_quoted))
 			return false;
 		to[n++] = byte;
@@ -90,6 +93,14 @@ static enum lmtp_parse parse_mail_parameter(struct bytes word, struct lmtp_comma
 			return syntax(why, "XROOST-OP= wants 32 hex digits");
 		cmd->has_op_id = true;
 		return LMTP_PARSE_OK;
+	}
+	if (bytes_starts_nocase(word, BYTES_LIT("XROOST-ORIGIN="))) {
+		cmd->has_origin_id = bytes_read_hex(bytes_from(word, 14), cmd->origin_id, LMTP_OP_ID_SIZE);
+		return cmd->has_origin_id ? LMTP_PARSE_OK : syntax(why, "XROOST-ORIGIN= wants 32 hex digits");
+	}
+	if (bytes_starts_nocase(word, BYTES_LIT("XROOST-FORMER="))) {
+		cmd->has_former_id = bytes_read_hex(bytes_from(word, 14), cmd->former_id, LMTP_OP_ID_SIZE);
+		return cmd->has_former_id ? LMTP_PARSE_OK : syntax(why, "XROOST-FORMER= wants 32 hex digits");
 	}
 	if (bytes_starts_nocase(word, BYTES_LIT("XROOST-CLIENT="))) {
 		cmd->client = bytes_from(word, 14);
@@ -165,7 +176,7 @@ static enum lmtp_parse parse_path_command(struct bytes rest, struct bytes keywor
 		return syntax(why, cmd->verb == LMTP_MAIL ? "MAIL wants FROM:<address>" : "RCPT wants TO:<address>");
 	while (cursor_take(&c, ' '))
 		;
-	if (!take_path(&c, a, &cmd->address) || !is_writable(cmd->address))
+	if (!take_path(&c, cmd->verb == LMTP_MAIL, a, &cmd->address) || !is_writable(cmd->address))
 		return syntax(why, "the address is not of the form <local@domain>");
 	if (!cursor_at_end(&c) && cursor_peek(&c) != ' ')
 		return syntax(why, "text follows the address");

@@ -32,7 +32,7 @@ struct lmtp_command {
 	/* AUTH: the initial response in base64, "=" for an empty one; n 0 with p NULL where none was given. */
 	struct bytes initial;
 	/* MAIL, RCPT: the address between < and >, unquoted, without a source route; empty for <>. lmtp_address_write()
-	 * can write it. In the arena. */
+	 * can write it. A sender's quoted control characters become '?'. In the arena. */
 	struct bytes address;
 	/* MAIL: SIZE=, 0 where not given. */
 	uint64_t size;
@@ -53,6 +53,12 @@ struct lmtp_command {
 	/* MAIL: XROOST-OP=. */
 	bool has_op_id;
 	uint8_t op_id[LMTP_OP_ID_SIZE];
+	/* MAIL: XROOST-ORIGIN=, the origin of message_identity.h. */
+	bool has_origin_id;
+	uint8_t origin_id[LMTP_OP_ID_SIZE];
+	/* MAIL: XROOST-FORMER=, the operation id that release 0.5.0 gave this delivery. */
+	bool has_former_id;
+	uint8_t former_id[LMTP_OP_ID_SIZE];
 };
 
 enum lmtp_parse {

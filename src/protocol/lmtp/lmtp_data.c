@@ -114,3 +114,11 @@ void lmtp_data_write(struct buffer *to, struct bytes body)
 		buffer_add(to, BYTES_LIT("\r\n"));
 	buffer_add(to, BYTES_LIT(".\r\n"));
 }
+
+void lmtp_data_replace_nuls(struct buffer *body)
+{
+	for (size_t i = bytes_find(buffer_bytes(body), '\0'); i < body->n; i++) {
+		if (body->p[i] == '\0')
+			body->p[i] = 0x80;
+	}
+}

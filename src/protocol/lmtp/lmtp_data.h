@@ -32,6 +32,9 @@ enum lmtp_data_result {
 enum lmtp_data_result lmtp_data_take(struct lmtp_data *d, struct bytes in, struct buffer *to, size_t limit,
                                      bool *over_r, size_t *used_r);
 
+/* IMAP cannot show a NUL, so it becomes 0x80, as in an import. */
+void lmtp_data_replace_nuls(struct buffer *body);
+
 /* Append BODY as it goes over the wire: dots stuffed, a CR LF added where it does not end with one, and the lone dot.
  */
 void lmtp_data_write(struct buffer *to, struct bytes body);

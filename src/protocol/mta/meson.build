@@ -3,5 +3,6 @@ layer_sources += files(
   'policy_request.c',
   'socketmap.c',
   'srs.c',
+  'target_address.c',
 )
 layer_deps += [dep_ssl]

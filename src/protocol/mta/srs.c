@@ -52,8 +52,7 @@ bool srs_encode(const struct srs_site *site, struct bytes sender, struct buffer 
 	return ok;
 }
 
-/* Take the next entry off *REST. Its form is LAST:KEY, where LAST is the latest day of the key's addresses. */
-static bool take_former_key(struct bytes *rest, uint64_t *last_day_r, struct bytes *key_r)
+bool srs_take_former_key(struct bytes *rest, uint64_t *last_day_r, struct bytes *key_r)
 {
 	if (!words_next(rest, key_r))
 		return false;
@@ -69,7 +68,7 @@ void srs_retire_key(const struct srs_site *site, struct buffer *to)
 	if (site->key.n == 0)
 		return;
 	buffer_addf(to, "%" PRIu64 ":%.*s", today + CLOCK_TOLERANCE_DAYS, BYTES_FMT(site->key));
-	while (take_former_key(&rest, &last_day, &key)) {
+	while (srs_take_former_key(&rest, &last_day, &key)) {
 		if (today <= last_day + SRS_VALID_DAYS)
 			buffer_addf(to, " %" PRIu64 ":%.*s", last_day, BYTES_FMT(key));
 	}
@@ -89,7 +88,7 @@ static bool is_hash_of_site(const struct srs_site *site, uint64_t day, struct by
 	struct bytes rest = site->former_keys, key;
 	uint64_t last_day;
 
-	while (take_former_key(&rest, &last_day, &key)) {
+	while (srs_take_former_key(&rest, &last_day, &key)) {
 		if (day <= last_day && is_srs_hash(key, text, given))
 			return true;
 	}

@@ -23,6 +23,9 @@ bool srs_encode(const struct srs_site *site, struct bytes sender, struct buffer 
 /* Append the value of FORMER_KEYS for a site that replaces its key now. A former key verifies only addresses that are
  * dated before its replacement, and is left out when all of these have expired. */
 void srs_retire_key(const struct srs_site *site, struct buffer *to);
+/* Take the next entry off *REST, a value of FORMER_KEYS. Its form is LAST:KEY, where LAST is the latest day of the
+ * key's addresses. */
+bool srs_take_former_key(struct bytes *rest, uint64_t *last_day_r, struct bytes *key_r);
 
 enum srs_result { SRS_VALID, SRS_EXPIRED, SRS_FORGED };
 /* Append the sender for which ADDRESS stands, unless it is forged. Its case may have been changed on the way. */

@@ -10,6 +10,7 @@
 #include "lmtp_command.h"
 #include "lmtp_data.h"
 #include "lmtp_reply.h"
+#include "message_identity.h"
 
 static void commands_are_read_as_the_table_says(void **state)
 {
@@ -28,6 +29,10 @@ static void commands_are_read_as_the_table_says(void **state)
 		{ "MAIL FROM:<a@b>x", LMTP_PARSE_SYNTAX, LMTP_MAIL, "", 0 },
 		{ "MAIL FROM:<a@b> SIZE=x", LMTP_PARSE_SYNTAX, LMTP_MAIL, "", 0 },
 		{ "MAIL FROM:<a@b> FOO", LMTP_PARSE_BAD_PARAMETER, LMTP_MAIL, "", 0 },
+		{ "MAIL FROM:<\"a\tb\177\"@c>", LMTP_PARSE_OK, LMTP_MAIL, "a?b?@c", 0 },
+		{ "RCPT TO:<\"a\tb\"@c>", LMTP_PARSE_SYNTAX, LMTP_RCPT, "", 0 },
+		{ "MAIL FROM:<a@b> XROOST-ORIGIN=00", LMTP_PARSE_SYNTAX, LMTP_MAIL, "", 0 },
+		{ "MAIL FROM:<a@b> XROOST-FORMER=00", LMTP_PARSE_SYNTAX, LMTP_MAIL, "", 0 },
 		{ "MAIL FROM:<a@b> XROOST-OP=00", LMTP_PARSE_SYNTAX, LMTP_MAIL, "", 0 },
 		{ "MAIL FROM:<a@b> XROOST-OP=00112233445566778899aabbccddeeff", LMTP_PARSE_OK, LMTP_MAIL, "a@b", 0 },
 		{ "RCPT TO:<@x,@y:u+f@d>", LMTP_PARSE_OK, LMTP_RCPT, "u+f@d", 0 },
@@ -158,6 +163,54 @@ static void reply_lines_are_told_apart(void **state)
 	assert_false(lmtp_reply_parse(BYTES_LIT("hello"), &r));
 }
 
+#define QUEUED "Received: by mx id A1; Fri\r\n"
+#define STORED "Received: from f\r\n\tby b (Roost) with LMTP\r\n\tid 00112233445566778899aabbccddeeff;\r\n\tFri\r\n"
+#define REDIRECTED "X-Roost-Redirected-By: ann\r\n"
+#define CONTENT "Subject: a\r\n\r\ntext\r\n"
+
+static bool have_same_identity(const char *first, const char *second)
+{
+	const uint8_t origin[LMTP_OP_ID_SIZE] = { 1 };
+	uint8_t ids[2][LMTP_OP_ID_SIZE];
+
+	message_identity(bytes_of(first), origin, ids[0]);
+	message_identity(bytes_of(second), origin, ids[1]);
+	return bytes_equal(bytes_make(ids[0], sizeof(ids[0])), bytes_make(ids[1], sizeof(ids[1])));
+}
+
+static bool have_same_origin(const char *first, const char *second)
+{
+	uint8_t ids[2][LMTP_OP_ID_SIZE];
+
+	message_origin_of_header(bytes_of(first), ids[0]);
+	message_origin_of_header(bytes_of(second), ids[1]);
+	return bytes_equal(bytes_make(ids[0], sizeof(ids[0])), bytes_make(ids[1], sizeof(ids[1])));
+}
+
+static void only_the_way_of_a_message_does_not_count(void **state)
+{
+	assert_true(have_same_identity(QUEUED "X-Spam-Score: 1\r\n" CONTENT, QUEUED REDIRECTED STORED QUEUED CONTENT));
+	assert_false(have_same_identity(CONTENT, "Reply-To: eve\r\n" CONTENT));
+	assert_false(have_same_identity(CONTENT, CONTENT "more\r\n"));
+	assert_false(have_same_identity(CONTENT, "Subject: b\r\n\r\ntext\r\n"));
+	assert_true(have_same_origin(QUEUED, "Delivered-To: ann\r\n" QUEUED));
+	assert_false(have_same_origin(QUEUED, "Received: by mx id A2; Fri\r\n"));
+	assert_false(have_same_origin(QUEUED "Message-ID: <1>\r\n", QUEUED "Message-ID: <2>\r\n"));
+}
+
+static void only_a_redirect_inherits_its_origin(void **state)
+{
+	uint8_t origin[LMTP_OP_ID_SIZE];
+
+	assert_true(message_origin_of_redirect(BYTES_LIT(QUEUED REDIRECTED STORED QUEUED), origin));
+	assert_int_equal(origin[LMTP_OP_ID_SIZE - 1], 0xff);
+	assert_false(message_origin_of_redirect(BYTES_LIT(QUEUED STORED QUEUED REDIRECTED STORED), origin));
+	assert_false(message_origin_of_redirect(BYTES_LIT(QUEUED REDIRECTED QUEUED), origin));
+	assert_false(
+		message_origin_of_redirect(BYTES_LIT(REDIRECTED "Received: by b (Roost) with LMTP; Fri\r\n" STORED),
+	                                   origin));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -166,6 +219,8 @@ int main(void)
 		cmocka_unit_test(body_over_the_limit_is_dropped_and_its_end_still_found),
 		cmocka_unit_test(written_body_is_read_back_the_same),
 		cmocka_unit_test(reply_lines_are_told_apart),
+		cmocka_unit_test(only_the_way_of_a_message_does_not_count),
+		cmocka_unit_test(only_a_redirect_inherits_its_origin),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

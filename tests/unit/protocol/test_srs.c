@@ -1,4 +1,4 @@
-/* test_srs.c - rewritten envelope senders. */
+/* test_srs.c - rewritten envelope senders, and the addresses of an alias's targets, which have the same key. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "srs.h"
+#include "target_address.h"
 
 #define DAY 86400
 
@@ -114,6 +115,50 @@ static void some_senders_cannot_be_rewritten(void **state)
 	buffer_fini(&address);
 }
 
+static const struct target_address dan = { BYTES_LIT("d+a..n@x=y"), BYTES_LIT("a12"), BYTES_LIT("Sales+A=b@c.org") };
+
+static void a_target_outlasts_its_key_and_a_change_of_case(void **state)
+{
+	struct srs_site site = site_on_day(1000);
+	struct buffer address = { 0 }, former = { 0 };
+	struct target_address read;
+
+	target_address_write(&site, &dan, &address);
+	assert_true(bytes_starts(buffer_bytes(&address), BYTES_LIT("roost=d_a._n_x_y=a12=")));
+	srs_retire_key(&site, &former);
+	site = (struct srs_site){ .key = BYTES_LIT("other"), .now = 2000 * DAY };
+	assert_false(target_address_read(&site, buffer_bytes(&address), &read));
+	site.former_keys = buffer_bytes(&former);
+	assert_true(target_address_read(&site, buffer_bytes(&address), &read));
+	assert_true(bytes_equal(read.reference, dan.reference) && bytes_equal(read.alias, dan.alias));
+	bytes_lower(address.p, buffer_bytes(&address));
+	assert_true(target_address_read(&site, buffer_bytes(&address), &read));
+	buffer_fini(&address);
+	buffer_fini(&former);
+}
+
+static void only_the_label_of_a_target_can_be_changed(void **state)
+{
+	const struct srs_site site = site_on_day(1000), keyless = { .key = BYTES_LIT("") };
+	const size_t label_start = strlen(TARGET_ADDRESS_PREFIX);
+	struct buffer address = { 0 };
+	struct target_address read;
+
+	target_address_write(&site, &dan, &address);
+	for (size_t i = 0; i < address.n; i++) {
+		const bool is_in_label = i >= label_start && i < label_start + dan.label.n;
+
+		address.p[i] ^= 1;
+		assert_int_equal(target_address_read(&site, buffer_bytes(&address), &read), is_in_label);
+		address.p[i] ^= 1;
+		assert_false(target_address_read(&site, bytes_make(address.p, i), &read));
+	}
+	buffer_clear(&address);
+	target_address_write(&keyless, &dan, &address);
+	assert_false(target_address_read(&keyless, buffer_bytes(&address), &read));
+	buffer_fini(&address);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -122,6 +167,8 @@ int main(void)
 		cmocka_unit_test(each_change_makes_a_forgery),
 		cmocka_unit_test(a_former_key_verifies_only_earlier_addresses),
 		cmocka_unit_test(some_senders_cannot_be_rewritten),
+		cmocka_unit_test(a_target_outlasts_its_key_and_a_change_of_case),
+		cmocka_unit_test(only_the_label_of_a_target_can_be_changed),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

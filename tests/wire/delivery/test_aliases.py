@@ -245,7 +245,7 @@ def test_two_operators_cannot_form_a_loop(m):
 def test_resolution_has_limits_of_its_own(m):
     fred = m.registry.account("fred")["id"]
     m.registry.put("alias/ring@limit.test", {"aliases": ["ring@limit.test"], "accounts": [fred]})
-    m.registry.put("alias/many@limit.test", {"forwards": [f"{i}@outside.test" for i in range(251)]})
+    m.registry.put("alias/many@limit.test", {"folders": [f"{i}" for i in range(20001)]})
     for i in range(9):
         m.registry.put(f"alias/{i}@limit.test", {"aliases": [f"{i + 1}@limit.test"]} if i < 8 else {"accounts": [fred]})
     m.wait_for_frontend()

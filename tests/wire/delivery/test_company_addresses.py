@@ -6,6 +6,7 @@ import uuid
 import pytest
 
 import managesieve
+import registry
 from addresses import AliasSite
 from api import Api, basic
 from jmap import Client
@@ -121,10 +122,12 @@ def test_a_group_is_resolved_at_each_delivery(m):
 def test_mail_for_a_group_that_outgrows_the_limit_waits(m):
     m.roost("group", "create", "crowd")
     m.alias("add", "crowd@example.org", "group:crowd")
-    for number in range(249):
-        m.registry.put(f"account/{number:032x}", {"name": f"gone{number}", "state": "deleted"})
-        m.registry.put(f"member/{m.registry.get('group/crowd')['id']}/{number:032x}", {})
-    assert "deferred for crowd@example.org: the alias has too many targets (limit: 250)" in apply_change(m, "group", "add", "crowd", "fred")
+    group = m.registry.get("group/crowd")["id"]
+    for first in range(0, 19999, 50):
+        numbers = range(first, min(first + 50, 19999))
+        records = [(f"account/{n:032x}", {"name": f"gone{n}", "state": "deleted"}) for n in numbers] + [(f"member/{group}/{n:032x}", {}) for n in numbers]
+        assert m.registry.ask("XREGPUT", "".join(registry.request(key, 0, value) for key, value in records)) == "OK\n"
+    assert "deferred for crowd@example.org: the alias has too many targets (limit: 20000)" in apply_change(m, "group", "add", "crowd", "fred")
     assert receivers(m, "crowd@example.org") == 451
 
 

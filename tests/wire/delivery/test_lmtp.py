@@ -75,10 +75,10 @@ def test_subaddress(backend, l):  # noqa: E741
 def test_a_message_that_is_sent_at_once_gets_the_replies_of_data(backend, l):  # noqa: E741
     assert "XROOST-DATA" in say(l, "LHLO frontend")[1]
     before = count(backend, "cleo")
-    for message, last in (MESSAGE, 250), (b"Subject: \0\r\n", 554), (MESSAGE, 250):
+    for message, last in (MESSAGE, 250), (b"Subject: \0\r\n", 250), (MESSAGE, 250):
         l.send(b"MAIL FROM:<>\r\nRCPT TO:<nobody>\r\nRCPT TO:<cleo>\r\nXROOST-DATA\r\n" + stuffed(message))
         assert [l.reply()[0] for _ in range(5)] == [250, 550, 250, 354, last]
-    assert count(backend, "cleo") == before + 2
+    assert count(backend, "cleo") == before + 3
 
 
 @pytest.mark.parametrize("envelope, codes", [(b"", [503]), (b"MAIL FROM:<>\r\nRCPT TO:<nobody>\r\n", [250, 550, 503]),
@@ -243,9 +243,11 @@ def test_pipelined_whole(backend, l):  # noqa: E741
 
 def test_many_recipients(backend, l):  # noqa: E741
     say(l, "MAIL FROM:<a@b>")
-    l.send("RCPT TO:<fred>\r\n" * 1001)
-    codes = [l.reply()[0] for _ in range(1001)]
-    assert codes[:1000] == [250] * 1000 and codes[1000] == 452
+    l.send("RCPT TO:<fred>\r\n" * 1000)
+    for _ in range(20):
+        assert [l.reply()[0] for _ in range(1000)] == [250] * 1000
+        l.send("RCPT TO:<fred>\r\n" * 1000)
+    assert [l.reply()[0] for _ in range(1000)] == [452] * 1000
     assert say(l, "RSET")[0] == 250
 
 

@@ -105,7 +105,9 @@ def test_resent_mail_from_a_colleague_must_be_genuine(site):
 def test_long_lines_keep_signatures_and_seals_valid(site):
     body = "\r\n".join(["<td>An item of your order</td>" * 4000, "." * 999, "." * 2048, "." * 13000, "The end."])
     fields = {"body": body, "References": " ".join(f"<{n}@example.net>" for n in range(200))}
-    assert site.provider.received("a@example.net", site.submit("olga", "a@example.net", **fields)).signers == ["example.org"]
+    for kept in {"Resent_From": "olga@example.org"}, {"DKIM_Signature": "v=1; d=example.com"}:
+        mail = site.provider.received("a@example.net", site.submit("olga", "a@example.net", **fields, **kept))
+        assert mail.signers == ["example.org"] and body.encode() in mail.text and fields["References"].encode() in mail.text
     site.add_user("olaf")
     site.put_script("olaf", 'redirect "olaf@example.net";')
     for recipient, target in ("o-away@example.org", "away@example.net"), ("olaf@example.org", "olaf@example.net"):
@@ -113,18 +115,54 @@ def test_long_lines_keep_signatures_and_seals_valid(site):
         assert (mail.signers, mail.sealers) == (["example.net"], ["example.org"]) and body.encode() in mail.text
 
 
-def test_mail_from_jmap_is_signed_for_its_author(site):
+def longest_line(mail):
+    return max(map(len, mail.text.split(b"\r\n")))
+
+
+@pytest.mark.parametrize("port", [465, 587])
+def test_long_lines_are_folded_before_the_signature(site, port):
+    body = "\r\n".join(["", "<td>Größe = 1</td>" * 4000, "." * 999, "." * 13000, "The end. "])
+    references, recipients = " ".join(f"<{n}@example.net>" for n in range(200)), ",".join(f"user{n}@example.net" for n in range(200))
+    fields = {"References": references, "Cc": recipients, "Comments": "short", "COMMENTS": "x" * 3000, "X_Spam_Status": "No " * 500, "MIME_Version": None}
+    mail = site.provider.received("a@example.net", site.submit("olga", "a@example.net", port=port, body=body, **fields))
+    assert mail.signers == ["example.org"] and longest_line(mail) <= 998
+    assert mail.message.get_payload(decode=True) == f"{body}\r\n".encode() and mail.message["MIME-Version"] == "1.0"
+    assert mail.message["References"].replace("\r\n", "") == references and "".join(mail.message["Cc"].split()) == recipients
+    assert ["".join(value.split()) for value in mail.message.get_all("Comments")] == ["short", "x" * 3000] and "X-Spam-Status" not in mail.message
+
+
+@pytest.mark.parametrize("body", [b"", b"\r\n", b"\r\n\r\nHello.\r\n"])
+def test_folding_a_field_leaves_the_body(site, body):
+    text = message("olga@example.org", "a@example.net", subject := new_subject(), Reply_To='"' + "x" * 990 + '" <olga@example.org>', X_Empty="")
+    with site.submission("olga") as smtp:
+        smtp.sendmail("olga@example.org", "a@example.net", text.partition(b"\r\n\r\n")[0] + b"\r\n" + body)
+    mail = site.provider.received("a@example.net", subject)
+    assert mail.signers == ["example.org"] and longest_line(mail) <= 998 and mail.text.partition(b"\r\n\r\n")[2] == body[2:]
+
+
+def test_a_signed_part_keeps_its_long_lines(site):
+    signed = "\r\n".join(["Content-Type: multipart/signed; boundary=s", "", "--s", "", "." * 2048, "." * 13000, "--s", "", "signature", "--s--"])
+    body = "\r\n".join(["--m", "", "word " * 1000, "--m", signed, "--m--"])
+    mail = site.provider.received("a@example.net", site.submit("olga", "a@example.net", body=body, Content_Type="multipart/mixed; boundary=m"))
+    first = mail.message.get_payload(0)
+    assert mail.signers == ["example.org"] and signed.encode() in mail.text
+    assert (first["Content-Transfer-Encoding"], first.get_payload(decode=True)) == ("quoted-printable", b"word " * 1000)
+
+
+def test_mail_from_jmap_is_folded_and_signed_for_its_author(site):
     login = {"Authorization": "Basic " + base64.b64encode(f"oleg@customer.example.com:{PASSWORD}".encode()).decode(), "Content-Type": "application/json"}
     session = json.loads(site.get(f"https://{PUBLIC_NAME}/jmap/session", headers=login).body)
 
     def call(method, **arguments):
         request = {"using": list(session["capabilities"]), "methodCalls": [[method, {"accountId": next(iter(session["accounts"])), **arguments}, "0"]]}
         return json.loads(site.get(session["apiUrl"], "POST", json.dumps(request), login).body)["methodResponses"][0][1]
-    draft = {"mailboxIds": {call("Mailbox/get")["list"][0]["id"]: True}, "from": [{"email": "oleg@customer.example.com"}], "to": [{"email": "a@example.net"}],
-             "subject": (subject := new_subject()), "header:X-Roost-Redirected-By": " olga@example.org"}
-    submission = {"emailId": call("Email/set", create={"k": draft})["created"]["k"]["id"], "identityId": call("Identity/get")["list"][0]["id"]}
+    text = message("oleg@customer.example.com", "a@example.net", subject := new_subject(), "x" * 5000, X_Roost_Redirected_By="olga@example.org")
+    with site.imap("oleg@customer.example.com") as client:
+        client.append("INBOX", None, None, text)
+    submission = {"emailId": call("Email/query", filter={"subject": subject})["ids"][0], "identityId": call("Identity/get")["list"][0]["id"]}
     assert call("EmailSubmission/set", create={"k": submission})["created"]
-    assert site.provider.received("a@example.net", subject).signers == ["customer.example.com"]
+    mail = site.provider.received("a@example.net", subject)
+    assert mail.signers == ["customer.example.com"] and longest_line(mail) <= 998 and mail.message.get_payload(decode=True) == b"x" * 5000 + b"\r\n"
 
 
 def test_an_invitation_is_signed_for_its_organizer(site):

@@ -77,6 +77,8 @@ const struct site_program site_programs[] = {
 		{ "rspamd-load.lua", RSPAMD_DIR "local.d/rspamd.lua", NULL },
 		{ "rspamd-roost.lua", RSPAMD_DIR "lua/roost.lua", NULL },
 		{ "rspamd-bayes.lua", RSPAMD_DIR "lua/roost-bayes.lua", NULL },
+		{ "rspamd-folding.lua", RSPAMD_DIR "lua/roost-folding.lua", NULL },
+		{ "rspamd-long-lines.lua", RSPAMD_DIR "roost.d/long-lines.lua", NULL },
 		{ "rspamd-incoming.lua", RSPAMD_DIR "roost.d/incoming.lua", NULL }),
 	  .prepare = prepare_rspamd, .address = "127.0.0.1:11332", .check = "rspamd 127.0.0.1:11332" },
 	{ .name = "PHP", .executable = "php-fpm@PHP@", .packages = WEBMAIL_PACKAGES, .unit = "php@PHP@-fpm",

@@ -12,22 +12,10 @@ local function is_judged(task)
   return roost.way(task) == 'incoming' and not roost.is_probe(task)
 end
 
--- X-Roost-Redirected-By stays, because it ends forwarding loops that pass through other sites.
--- Spam that the operator's script redirects stays marked.
-local function is_result_field(task, name)
-  if name == 'x-spam-flag' then
-    return roost.way(task) ~= 'site' or not task:has_header('X-Roost-Redirected-By')
-  end
-  if name:find('^x%-roost%-') then
-    return name ~= 'x-roost-redirected-by' and not (name == 'x-roost-probe' and roost.is_probe(task))
-  end
-  return name == 'authentication-results' or name == 'received-spf' or name:find('^x%-spam') or name:find('^x%-rspamd')
-end
-
 local function remove_result_fields(task)
   local names = {}
   task:headers_foreach(function(name)
-    names[name:lower()] = is_result_field(task, name:lower()) and 0 or nil
+    names[name:lower()] = roost.is_result_field(task, name:lower()) and 0 or nil
   end)
   if next(names) then -- after an empty change, Rspamd 3.4 drops all later ones
     lua_mime.modify_headers(task, { remove = names })

@@ -16,6 +16,7 @@ local PROBE_LOCAL_PART = '^roost%-probe=' .. ('%x'):rep(32) .. '$'
 local DEFER_PRIORITY, REFUSE_PRIORITY = 2, 3
 local WAYS = { ['roost-submission'] = 'submission', ['roost-site'] = 'site' }
 local STAGES = {
+  rewrite = { type = 'prefilter', priority = 10 },
   first = { type = 'prefilter', priority = 9 },
   check = { type = 'normal' },
   verdict = { type = 'postfilter', priority = 20 },
@@ -178,6 +179,19 @@ end
 function roost.is_probe(task)
   local recipients = task:get_recipients('smtp') or {}
   return #recipients == 1 and recipients[1].user:find(PROBE_LOCAL_PART) ~= nil and is_from_loopback(task)
+end
+
+-- Whether the filter removes the fields with NAME, which is in lower case.
+-- X-Roost-Redirected-By stays, because it ends forwarding loops that pass through other sites.
+-- Spam that the operator's script redirects stays marked.
+function roost.is_result_field(task, name)
+  if name == 'x-spam-flag' then
+    return roost.way(task) ~= 'site' or not task:has_header('X-Roost-Redirected-By')
+  end
+  if name:find('^x%-roost%-') then
+    return name ~= 'x-roost-redirected-by' and not (name == 'x-roost-probe' and roost.is_probe(task))
+  end
+  return name == 'authentication-results' or name == 'received-spf' or name:find('^x%-spam') or name:find('^x%-rspamd')
 end
 
 -- Whether the message goes to Junk. This is known from the stage 'last' on.

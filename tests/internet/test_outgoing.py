@@ -8,6 +8,7 @@ import pytest
 
 from internet import CLIENT, OUTSIDE, PASSWORD, PUBLIC_NAME, message, new_subject
 from roost import wait_for
+from signed_dns import quoted
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -99,6 +100,35 @@ def test_resent_mail_from_a_colleague_must_be_genuine(site):
                "omar@example.org <pat@example.net>", "pat@example.net\r\nSender: omar@example.org", "pat@example.net\r\nFrom: omar@example.org"]
     for forged in [text + b"Pay now.\r\n"] + [message("pat@example.net", "fred@example.org", subject, From=author) for author in authors]:
         assert refusal(resend, site, forged, "fred@example.org")[0] == 554, forged
+
+
+def test_resent_mail_reaches_the_inbox_only_as_dmarc_allows(site):
+    def folder(author, sign=bytes):
+        resend(site, sign(message(author, "olga@example.org", subject := new_subject())), "omar@example.org")
+        return site.stored("omar", subject)[0]
+    site.dns.set("_dmarc.lax.example.net", "TXT", quoted("v=DMARC1; p=none"))
+    site.dns.set("_dmarc.strict.example.net", "TXT", quoted("v=DMARC1; p=quarantine; adkim=s"))
+    assert [folder(author) for author in ("pat@example.net", "pat@Sub.Example.NET", "pat@lax.example.net", "sam@unsigned.example")] == ["Junk", "Junk", "INBOX", "INBOX"]
+    assert [folder(f"pat@{name}example.net", site.provider.signed) for name in ("", "sub.", "strict.")] == ["INBOX", "INBOX", "Junk"]
+    assert folder("pat@example.net", lambda text: site.provider.signed(text) + b"Pay now.\r\n") == "Junk"
+
+
+def test_a_redirect_brings_no_forged_author_into_the_inbox(site):
+    def folder(author, sign=bytes):
+        with site.imap("orla") as client:
+            client.append("INBOX", None, None, sign(message(author, "orla@example.org", subject := new_subject())))
+        name, mail = site.stored("omar", subject)
+        assert "X-Roost-Imap-Event" not in mail
+        return name
+    site.add_user("orla")
+    site.put_script("orla", 'require ["imapsieve", "copy"]; redirect :copy "omar@example.org";')
+    with site.imap("orla") as client:
+        assert client.xatom("SETMETADATA", 'INBOX (/shared/imapsieve/script "test")')[0] == "OK"
+    assert [folder(author) for author in ("pat@example.net", "olga@example.org", "orla@example.org, olga@example.org")] == ["Junk"] * 3
+    assert [folder("orla@example.org"), folder("sam@unsigned.example"), folder("pat@example.net", site.provider.signed)] == ["INBOX"] * 3
+    with site.smtp(source=OUTSIDE, helo=site.provider.mx) as smtp:  # only SPF vouches for this author
+        smtp.sendmail("pat@example.net", "orla@example.org", message("pat@example.net", "orla@example.org", subject := new_subject()))
+    assert site.stored("omar", subject)[0] == "INBOX"
 
 
 @pytest.mark.slow

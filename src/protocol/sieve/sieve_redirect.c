@@ -97,6 +97,8 @@ static bool run_redirect(struct sieve_state *r, const struct sieve_node *n)
 	if (!check_added_senders(r))
 		return false;
 	sieve_write_field(&b, BYTES_LIT(SIEVE_LOOP_FIELD), r->in->address);
+	if (r->in->is_imap_event) /* the site's filter then checks the author */
+		sieve_write_field(&b, BYTES_LIT("X-Roost-Imap-Event"), BYTES_LIT("yes"));
 	sieve_header_write(r, &b, redirect_omits);
 	header = sieve_settle(r, &b);
 	if (!HAS_TAG(n, LIST))

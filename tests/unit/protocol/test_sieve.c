@@ -149,6 +149,7 @@ static void scripts_cannot_add_the_fields_of_the_site(void **state)
 	expect("!redirect 'x@y';", "redirect 'x@y'");
 	assert_null(mime_field(w.result.actions[0].header, "X-Roost-Verified-From").p);
 	assert_null(mime_field(w.result.actions[0].header, "Authentication-Results").p);
+	assert_non_null(mime_field(w.result.actions[0].header, "X-Roost-Imap-Event").p);
 }
 
 static void a_generated_message_id_has_the_domain_of_the_author(void **state)

@@ -60,6 +60,7 @@ setup_files = files(
   'files/rspamd-options.conf',
   'files/rspamd-probe.lua',
   'files/rspamd-redis-unit.conf',
+  'files/rspamd-resent.lua',
   'files/rspamd-resolver.conf',
   'files/rspamd-roost.lua',
   'files/rspamd-signing.lua',

@@ -90,15 +90,6 @@ local function with_destination(task, callback)
   end)
 end
 
--- Calls CALLBACK with whether the user who redirects may send as ADDRESS.
-local function with_ownership(task, address, callback)
-  roost.lookup(task, 'senders', task:get_header_full('X-Roost-Redirected-By')[1].value, function(users)
-    roost.lookup(task, 'senders', address, function(owners)
-      callback(roost.list_has(owners, users and users:match('^[^,]*')))
-    end)
-  end)
-end
-
 -- Calls CALLBACK with whether a recipient may find an author in DOMAIN, and with the author if there is only one.
 local function with_author_in(task, domain, callback)
   local fields = {}
@@ -128,7 +119,7 @@ local function with_exposed_domain(task, callback)
         return callback(nil)
       end
       with_destination(task, function(leaves)
-        with_ownership(task, author or '', function(is_own) callback(leaves and not is_own and domain or nil) end)
+        roost.with_ownership(task, author or '', function(is_own) callback(leaves and not is_own and domain or nil) end)
       end)
     end)
   end)

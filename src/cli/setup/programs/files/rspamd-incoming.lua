@@ -169,6 +169,6 @@ roost.rule('ROOST_VERDICT', 'verdict', function(task)
   if is_judged(task) then
     judge(task)
   else
-    accept(task, false)
+    accept(task, task:cache_get('roost_is_suspect') == true) -- see resent.lua
   end
 end)

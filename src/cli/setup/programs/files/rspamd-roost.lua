@@ -204,6 +204,15 @@ function roost.list_has(list, user)
   return list ~= nil and user ~= nil and (',' .. list:lower() .. ','):find(',' .. user:lower() .. ',', 1, true) ~= nil
 end
 
+-- Calls CALLBACK with whether the user who redirects may send as ADDRESS.
+function roost.with_ownership(task, address, callback)
+  roost.lookup(task, 'senders', task:get_header_full('X-Roost-Redirected-By')[1].value, function(users)
+    roost.lookup(task, 'senders', address, function(owners)
+      callback(roost.list_has(owners, users and users:match('^[^,]*')))
+    end)
+  end)
+end
+
 local generate_results = lua_auth_results.gen_auth_results
 
 -- The value of an Authentication-Results field, not folded. Rspamd would use the daemon name as the site's name.

@@ -128,6 +128,7 @@ local function check_resent_mail(task, author)
     end
   end
   task:cache_set('roost_required_signers', signers)
+  task:cache_set('roost_other_author', domain_of(author))
   with_own_authors(task, 'Resent-From', function() end)
   check(author)
   if task:has_header('Sender') then
@@ -161,6 +162,18 @@ local function sign_submission(task)
   end)
 end
 
+-- Other redirects pass on mail that was judged when it arrived, but the user may have uploaded this message.
+local function check_stored_redirect(task)
+  with_authors(task, 'From', function(addresses)
+    if not addresses or #addresses > 1 then
+      return task:cache_set('roost_other_author', '')
+    end
+    roost.with_ownership(task, addresses[1], function(is_own)
+      task:cache_set('roost_other_author', not is_own and domain_of(addresses[1]))
+    end)
+  end)
+end
+
 -- The backend has checked the authors, and only a redirect can have its field. Any local account can reach the port.
 local function sign_backend_mail(task)
   if task:get_user() ~= BACKENDS_ACCOUNT and not roost.is_probe(task) then
@@ -171,6 +184,8 @@ local function sign_backend_mail(task)
         sign(task, domain_of(addresses[1]))
       end
     end)
+  elseif task:has_header('X-Roost-Imap-Event') then
+    check_stored_redirect(task)
   end
 end
 

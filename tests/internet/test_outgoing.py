@@ -292,9 +292,36 @@ def test_spam_is_not_forwarded(site):
     assert [site.stored(user, subject)[1]["X-Spam-Flag"] for user in ("omar", "olga")] == ["YES", "YES"]
     await_empty_queue(site, subject)
     assert not site.provider.mails(subject)
-    for recipients in ["o-away@example.org"], ["olga@example.org", "o-away@example.org"], ["o-away@example.org."], ["o-away+x@example.org"]:
+    for recipients in ["o-away@example.org"], ["o-away+x@example.org", "o-away@example.org"], ["o-away@example.org."], ["o-away+x@example.org"]:
         code, answer = refusal(send_as_boss, site, recipients, new_subject())
         assert code == 554 and "no mailbox" in answer
+
+
+@pytest.mark.parametrize("keeper, user, alias", [("olga@example.org", "olga", "o-away@example.org"), ("o-both@example.org", "omar", "O-Away+x@example.org")])
+def test_spam_is_returned_only_for_an_alias_that_cannot_keep_it(site, keeper, user, alias):
+    send_as_boss(site, [keeper, alias], subject := new_subject())
+    assert site.stored(user, subject)[0] == "Junk"
+    bounce = site.provider.received("pat@example.net", subject)
+    assert [line.lower() for line in bounce.text.splitlines() if line.startswith(b"Final-Recipient:")] == [b"final-recipient: rfc822; o-away=roost-local@example.org"]
+    await_empty_queue(site, subject)
+    assert len(site.provider.mails(subject)) == 1
+
+
+def test_the_hosts_aliases_forward_with_srs_unless_it_is_spam(site):
+    def send(author):
+        with site.smtp(source=OUTSIDE, helo=site.provider.mx) as smtp:
+            smtp.sendmail("pat@example.net", recipient, site.provider.signed(message("pat@example.net", recipient, subject := new_subject(), From=author)))
+        return subject
+    recipient = "o-host@" + site.sh("postconf -xh mydestination").split()[0].strip(",").upper()
+    site.sh("cp /etc/aliases /root/aliases; echo 'o-host: host@example.net, omar@example.org' >>/etc/aliases; newaliases")
+    try:
+        mail = site.provider.received("host@example.net", subject := send("pat@example.net"))
+        assert mail.sender.startswith("SRS0=") and (mail.spf, mail.signers) == ("pass", ["example.net"]) and b"x-roost-for-host" not in mail.text.lower()
+        assert site.stored("omar", subject)[1]["Return-Path"] == "<pat@example.net>"
+        mail = site.provider.received("host@example.net", send("olga@example.org"))
+        assert (mail.sender, mail.dmarc, mail.message["X-Spam-Flag"]) == ("pat@example.net", "fail", "YES")
+    finally:
+        site.sh("mv /root/aliases /etc/aliases; newaliases")
 
 
 @pytest.mark.parametrize("form", ["<o-away(x)@example.org>", "<<o-away@example.org>>", '<"o-away"@example.org>'])

@@ -6,6 +6,7 @@ local roost = require 'roost'
 local MAX_OWN_SEALS = 3 -- a message that has arrived here more often is in a loop
 local MAX_FIELD_BYTES = 4096
 local LOCAL_ONLY = '=roost-local'
+local NO_MAILBOX = 'The message looks like spam, and a recipient has no mailbox here to keep it'
 
 -- Postfix may route any other form, such as a%b@c, to an address that is not looked up here.
 local function plain_address(recipient)
@@ -67,17 +68,29 @@ local function count_own_seals(task)
   return count
 end
 
--- SMTP has one answer for all recipients of a message. Accepting it for some would lose the others' copies silently.
+-- LMTP refuses the local form of an alias that only forwards. With a detail, Postfix would look up the alias instead.
+local function refused_form(address)
+  local name, domain = address:match('^([^+@]*)[^@]*(@.*)$')
+  return name .. LOCAL_ONLY .. domain
+end
+
+-- SMTP has one answer for all recipients of a message. If some can keep it, the others are returned by Postfix later.
 local function keep_spam_here(task, forwarders)
   local removed, added = {}, {}
+  local keepers = #(task:get_recipients { 'smtp', 'orig' } or {})
   for _, forwarder in ipairs(forwarders) do
-    if not forwarder.mailbox then
-      return roost.refuse(task, 'The message looks like spam, and a recipient has no mailbox here to keep it')
+    if not forwarder.address then
+      return roost.refuse(task, NO_MAILBOX)
     end
+    keepers = keepers - (forwarder.mailbox and 0 or 1)
     table.insert(removed, '<' .. forwarder.address .. '>')
-    table.insert(added, '<' .. forwarder.mailbox .. '>')
+    table.insert(added, '<' .. (forwarder.mailbox or refused_form(forwarder.address)) .. '>')
   end
-  task:set_milter_reply { del_rcpt = removed, add_rcpt = added }
+  if keepers == 0 then
+    roost.refuse(task, NO_MAILBOX)
+  elseif #removed > 0 then
+    task:set_milter_reply { del_rcpt = removed, add_rcpt = added }
+  end
 end
 
 -- Calls CALLBACK with whether the redirect leaves the site. It has one recipient.
@@ -133,9 +146,10 @@ end
 
 -- The plan_ functions make their lookups, and then pass FINISH a function that acts when the verdict is known.
 
+-- /etc/aliases may forward the mail for one of the host's own names. Spam for those passes too, but keeps its sender.
 local function plan_incoming(task, finish)
   with_forwarders(task, function(forwarders)
-    if #forwarders == 0 then
+    if #forwarders == 0 and not task:has_header('X-Roost-For-Host') then
       return finish(function() end)
     end
     with_new_sender(task, function(sender)
@@ -145,7 +159,7 @@ local function plan_incoming(task, finish)
             keep_spam_here(task, forwarders)
           elseif count_own_seals(task) >= MAX_OWN_SEALS then
             roost.refuse(task, 'The message is in a forwarding loop')
-          else
+          elseif sender or #forwarders > 0 then
             change_sender(task, sender)
           end
         end)

@@ -122,3 +122,8 @@ def test_a_field_is_folded_at_the_best_place():
 def test_a_digest_contains_messages():
     [folded] = fold(lines(b"Content-Type: multipart/digest; boundary=d", b"", b"--d", b"", b"Subject: first", b"", LONG, b"--d--", b""))
     assert b"--d\r\n\r\nSubject: first\r\nMIME-Version: 1.0\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\n" in folded
+
+
+def test_depth_and_size_are_limited():
+    deep, large = b"Content-Type: message/rfc822\r\n\r\n" * 20 + b"\r\n" + LONG, b"Subject: large\r\n\r\n" + b"x" * 17_000_000
+    assert fold(deep, large) == [deep, large]

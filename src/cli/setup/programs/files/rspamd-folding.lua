@@ -8,6 +8,8 @@ local MAX_LINE = 998 -- RFC 5322 2.1.1
 local BASE64_LINE = 76
 local QUOTED_PIECE = 73 -- this leaves room for an escaped hyphen and a soft line break
 local MAX_DEPTH = 16
+local MAX_WORK = 64 * 1024 * 1024 -- bytes that are copied for one message's parts; the remaining parts stay as they are
+local ENCODING_WORK = 4 -- for each byte, because it may become three
 local IDENTITY = { [''] = true, ['7bit'] = true, ['8bit'] = true, binary = true }
 local PROTECTED_TYPES = {
   ['multipart/signed'] = true,
@@ -150,10 +152,18 @@ local function boundary_of(content_type)
   return at and (content_type:match('^"([^"]+)"', at) or content_type:match('^[^%s;"]+', at))
 end
 
+local function reserve_work(context, bytes)
+  if bytes > context.work.left then
+    return false
+  end
+  context.work.left = context.work.left - bytes
+  return true
+end
+
 local fold_entity
 
 local function fold_nested(text, context)
-  if context.depth > MAX_DEPTH or not has_long_line(text) then
+  if context.depth > MAX_DEPTH or not has_long_line(text) or not reserve_work(context, #text) then
     return text
   end
   local entity = parse_entity(text)
@@ -188,6 +198,9 @@ local function fold_multipart(body, boundary, context)
 end
 
 local function encode_body(entity, context)
+  if not reserve_work(context, ENCODING_WORK * #entity.body) then
+    return
+  end
   entity.body = entity.body:gsub('[^\n]+', encode_quoted)
   if context.is_message and not field_value(entity, 'mime-version') then
     set_field(entity, 'MIME-Version', '1.0')
@@ -206,10 +219,10 @@ local function fold_body(entity, context)
   if media_type:find('^multipart/') then
     local boundary, default_type = boundary_of(content_type), media_type == 'multipart/digest' and 'message/rfc822'
     if boundary then
-      entity.body = fold_multipart(entity.body, boundary, { depth = context.depth + 1, default_type = default_type })
+      entity.body = fold_multipart(entity.body, boundary, { work = context.work, depth = context.depth + 1, default_type = default_type })
     end
   elseif IDENTITY[encoding] and (media_type == 'message/rfc822' or media_type == 'message/global') then
-    entity.body = fold_nested(entity.body, { depth = context.depth + 1, is_message = true })
+    entity.body = fold_nested(entity.body, { work = context.work, depth = context.depth + 1, is_message = true })
   elseif ('\n' .. entity.body):find('\n-----BEGIN PGP ', 1, true) then
     return
   elseif encoding == 'base64' then
@@ -221,7 +234,7 @@ local function fold_body(entity, context)
   end
 end
 
--- CONTEXT has the entity's `depth`, whether it `is_message`, and its `default_type` unless that is plain text.
+-- CONTEXT has the message's `work`, the entity's `depth`, whether it `is_message`, and its `default_type` unless that is plain text.
 function fold_entity(entity, context)
   if field_value(entity, 'dkim-signature') then
     return
@@ -244,7 +257,7 @@ function folding.fold(message)
   end
   local text = message:gsub('\r\n', '\n')
   local entity = parse_entity(text)
-  fold_entity(entity, { depth = 0, is_message = true })
+  fold_entity(entity, { work = { left = MAX_WORK }, depth = 0, is_message = true })
   local folded, names, values = write_entity(entity), {}, {}
   if folded == text then
     return nil

@@ -87,7 +87,7 @@ def test_another_host_sends_what_waited_and_the_returning_host_does_not(site):
 
     # Postfix never tries the last ones, so only the milter's copies exist.
     second.sh("postconf master_service_disable=qmgr/unix; postfix reload")
-    untried, local = submit(site, ["pat@slow.example"]), receive(site, "bob@example.org")
+    untried, local = submit(site, ["pat@slow.example"], body="The filter replaces this body. " * 200), receive(site, "bob@example.org")
     wait_for(lambda: copies(second)["copied"] >= 6, "a later scan")
     second.sh("postconf -X master_service_disable; sync /etc/postfix /etc/postfix/main.cf")
     ids = queued(second)
@@ -97,6 +97,7 @@ def test_another_host_sends_what_waited_and_the_returning_host_does_not(site):
     for subject in partly_sent, from_program, untried:
         mail = site.slow.received("pat@slow.example", subject)
         assert (mail.spf, mail.dmarc, len(mail.signers)) == ("pass", "pass", 1)
+    assert mail.message["Content-Transfer-Encoding"] == "quoted-printable"
     mail = site.slow.received("pat@slow.example", forwarded)
     assert mail.spf == "pass" and mail.sealers and "example.net" in mail.signers
     site.stored("bob", local)

@@ -1,5 +1,6 @@
 layer_sources += files(
   'dsn_parameters.c',
+  'lost_forwards.c',
   'outbox.c',
   'outbox_calls.c',
   'outbox_file.c',

@@ -6,6 +6,7 @@
 #include "clock.h"
 #include "json.h"
 #include "log.h"
+#include "lost_forwards.h"
 #include "metric.h"
 #include "send_limit.h"
 #include "submission_private.h"
@@ -213,6 +214,7 @@ void outbox_status_json(struct outbox *o, struct buffer *to)
 	json_key_u64(to, "outbox_warn_s", config_number(o->backend->cfg, "outbox_warn_s"));
 	json_key_u64(to, "outbox_sent", o->sent);
 	json_key_u64(to, "outbox_failed", o->failed);
+	lost_forwards_json(to);
 }
 
 void outbox_problems_json(struct outbox *o, struct buffer *to)

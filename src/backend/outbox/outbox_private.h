@@ -142,6 +142,7 @@ struct outgoing {
 	struct recipient_result *results;
 	struct bytes user, trace_id; /* the sending user, and its `job` in the trace; either may be empty */
 	const json_t *envelope;      /* of a JMAP submission, for its dsn_parameters(); otherwise NULL */
+	bool ends_if_unclear;        /* a 5xx reply that may be about this host or about the mail is final */
 };
 enum attempt outbox_send(struct outbox *o, const struct outgoing *mail, struct arena *a, struct fault *why);
 /* ADDRESS with its domain in ASCII, which every server takes, in A. */

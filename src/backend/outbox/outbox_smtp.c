@@ -42,26 +42,46 @@ static bool is_utf8_header(struct bytes header)
 	return header.n == 0;
 }
 
-/* Whether a 5xx REPLY is about this host, its login or the server's configuration. MTAs delay such refusals until
- * RCPT, and give some of them the same codes as spam, so that only their standard texts identify them. */
-static bool is_refusal_of_client(struct bytes reply)
-{
-	static const char *const texts[] = { "relay access denied",    "relay not permitted",   "relaying denied",
-		                             "client host rejected",   "helo command rejected", "not logged in",
-		                             "authentication required" };
-	const struct bytes code = bytes_cut(&reply, ' '), status = bytes_sub(reply, 0, bytes_find(reply, ' '));
+/* What a reply of the class 5xx is about. */
+enum smtp_refusal {
+	REFUSAL_OF_HOST, /* or of its login, or the server's configuration */
+	REFUSAL_OF_MAIL, /* of the message or one of its addresses */
+	REFUSAL_UNCLEAR,
+};
 
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
-		if (bytes_search_lower(reply, bytes_of(texts[i])) < reply.n)
-			return true;
-	}
-	return bytes_has_word(BYTES_LIT("502 503 521 530 534 535 538"), code) ||
-	       bytes_has_word(BYTES_LIT("5.3.1 5.3.2 5.3.5 5.7.8 5.7.9 5.7.10 5.7.11 5.7.25"), status);
+/* MTAs delay the refusal of a host until RCPT, and may give it the same codes as a policy about the recipient: 5.7.1,
+ * or a bare 550 in Exim. A server that has read the text has admitted this host. */
+static enum smtp_refusal classify_smtp_refusal(const struct smtp_client *s)
+{
+	struct bytes rest = bytes_of(s->reply);
+	const struct bytes code = bytes_cut(&rest, ' ');
+	const struct bytes status = bytes_cut(&rest, ' ');
+
+	if (bytes_has_word(BYTES_LIT("502 503 521 530 534 535 538"), code))
+		return REFUSAL_OF_HOST;
+	if (bytes_has_word(BYTES_LIT("5.3.1 5.3.2 5.3.5 5.7.8 5.7.9 5.7.10 5.7.11 5.7.25"), status))
+		return REFUSAL_OF_HOST;
+	if (s->has_sent_all)
+		return REFUSAL_OF_MAIL;
+	/* The subjects of RFC 3463 for an address, a mailbox and the content. */
+	if (bytes_has_word(BYTES_LIT("5.1. 5.2. 5.6."), bytes_sub(status, 0, 4)))
+		return REFUSAL_OF_MAIL;
+	/* The syntax of an address, the size, a parameter, and a domain without mail. */
+	if (bytes_has_word(BYTES_LIT("501 552 555 556"), code) && !bytes_starts(status, BYTES_LIT("5.7.")))
+		return REFUSAL_OF_MAIL;
+	return bytes_equal_str(status, "5.3.4") ? REFUSAL_OF_MAIL : REFUSAL_UNCLEAR;
 }
 
-static enum attempt attempt_of_smtp_refusal(const struct smtp_client *s)
+static enum attempt attempt_of_smtp_refusal(const struct smtp_client *s, const struct outgoing *mail)
 {
-	return s->code >= 500 && !is_refusal_of_client(bytes_of(s->reply)) ? ATTEMPT_REFUSED : ATTEMPT_LATER;
+	enum smtp_refusal refusal;
+
+	if (s->code < 500)
+		return ATTEMPT_LATER;
+	refusal = classify_smtp_refusal(s);
+	if (refusal == REFUSAL_UNCLEAR)
+		return mail->ends_if_unclear ? ATTEMPT_REFUSED : ATTEMPT_LATER;
+	return refusal == REFUSAL_OF_MAIL ? ATTEMPT_REFUSED : ATTEMPT_LATER;
 }
 
 /* Whether the message can be sent. */
@@ -79,7 +99,7 @@ static bool send_smtp_recipients(struct smtp_client *s, const struct outgoing *m
 			return false;
 		if (mail->results != NULL)
 			mail->results[i] = (struct recipient_result){ is_accepted ? ATTEMPT_DONE
-				                                                  : attempt_of_smtp_refusal(s),
+				                                                  : attempt_of_smtp_refusal(s, mail),
 				                                      arena_str(s->arena, bytes_of(s->reply)) };
 		has_any = has_any || is_accepted;
 		if ((i + 1) % SMTP_RECIPIENTS_PER_TIMEOUT == 0)
@@ -137,10 +157,10 @@ static bool send_smtp_message(struct smtp_client *s, const struct outgoing *mail
 	return false;
 }
 
-static enum attempt explain_smtp_failure(const struct smtp_client *s, struct fault *why)
+static enum attempt explain_smtp_failure(const struct smtp_client *s, const struct outgoing *mail, struct fault *why)
 {
 	(void)smtp_client_fault(s, why);
-	return s->code >= 400 || !s->has_sent_all ? attempt_of_smtp_refusal(s) : ATTEMPT_UNKNOWN;
+	return s->code >= 400 || !s->has_sent_all ? attempt_of_smtp_refusal(s, mail) : ATTEMPT_UNKNOWN;
 }
 
 /* The failure of a message applies to each recipient that was not refused before. */
@@ -160,10 +180,10 @@ enum attempt outbox_send_by_smtp(struct outbox *o, const struct outgoing *mail, 
 	enum attempt result = ATTEMPT_DONE;
 
 	if (!smtp_client_open(&s, config_number(s.config, "outbox_timeout_s") * 1000) || !send_smtp_message(&s, mail)) {
-		result = explain_smtp_failure(&s, why);
+		result = explain_smtp_failure(&s, mail, why);
 		fail_smtp_recipients(&s, mail, result);
 	} else if (s.refusal[0] != '\0') {
-		(void)explain_smtp_failure(&s, why); /* of some recipients */
+		(void)smtp_client_fault(&s, why); /* of some recipients */
 	}
 	smtp_client_close(&s);
 	return result;

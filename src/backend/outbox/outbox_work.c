@@ -9,6 +9,7 @@
 #include "clock.h"
 #include "imap_flags.h"
 #include "log.h"
+#include "lost_forwards.h"
 #include "muted_account.h"
 #include "outbox_file.h"
 #include "outbox_inbox.h"
@@ -33,6 +34,7 @@ struct job_work {
 	struct buffer text; /* as it goes out */
 	bool is_taken;      /* the journal has the reply as empty */
 	bool is_over_limit; /* the user may send no more for now */
+	bool is_suspended;  /* the user is disabled or locked, so their mail is withheld on purpose */
 	struct fault why;
 };
 
@@ -261,7 +263,8 @@ static enum attempt attempt_sending_for_user(struct job_work *w)
 	struct sending_charge charge;
 	enum attempt result;
 
-	if (!user_may_send_job(w)) {
+	w->is_suspended = !user_may_send_job(w);
+	if (w->is_suspended) {
 		(void)load_job_text(w); /* for the trace */
 		return ATTEMPT_REFUSED;
 	}
@@ -416,6 +419,8 @@ static bool settle_job(struct job_work *w, enum attempt result)
 	if (kind != OUTBOX_REDIRECT && kind != OUTBOX_FILE)
 		return true;
 	trace_job(w, TRACE_UNSENT);
+	if (kind == OUTBOX_REDIRECT && !w->is_suspended)
+		lost_forwards_note(w->job.user, &w->why);
 	if (kind == OUTBOX_REDIRECT && (w->text.n > 0 || load_job_text(w)))
 		forget_redirect(w);
 	if (bytes_equal_str(w->job.fallback, OUTBOX_KEPT))

@@ -25,6 +25,8 @@
 #define SUBMISSION_RECHECK_S 3600
 /* A job that is found this long after its expiry, as after a long outage, is not tried any more. */
 #define SUBMISSION_STALE_S 3600
+/* An unclear refusal may mean a mistyped address, of which the sender has to be notified long before the expiry. */
+#define SUBMISSION_UNCLEAR_S 3600
 
 #define SUBMISSION_RECORD_LIFE_S (7 * 86400)
 #define SUBMISSION_MAX_RECORDS 100
@@ -135,6 +137,7 @@ static enum attempt send_submission(struct submission_run *r, struct outgoing *m
 		return ATTEMPT_REFUSED;
 	}
 	mail->message = buffer_bytes(&r->text);
+	mail->ends_if_unclear = r->job->message.internaldate <= time_trust_cutoff(SUBMISSION_UNCLEAR_S);
 	result = submission_check_sender(r->outbox->backend, r->root, r->user, submission_sender(r->object),
 	                                 bytes_of(json_get_text(r->value, SUBMISSION_ADDRESS)), mail->message,
 	                                 &r->arena, &r->why);

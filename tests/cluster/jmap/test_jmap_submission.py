@@ -1,5 +1,6 @@
 """Submissions across outages, failovers, moves, renames and deletions, and the limits on sending."""
 import concurrent.futures
+import contextlib
 import shutil
 import threading
 
@@ -10,6 +11,7 @@ from mta import Program, Smtp, SmtpSession
 from roost import reload, status, wait_for
 from sending import Sender, envelope
 from tools import roost, run_on, tool
+from wrong_clock import Clock
 
 
 @pytest.fixture(scope="module", name="m")
@@ -157,8 +159,28 @@ def test_a_refused_message_has_the_reply_to_its_data(m, new_sender):
     reload(backend, smtp_host=m.mta.address)
     mta.close()
     assert [(x["delivered"], x["smtpReply"]) for x in final["deliveryStatus"].values()] == [
-        ("no", "550 nobody of that name"), ("no", "550 5.7.1 This looks like spam")]
+        ("no", "550 5.1.1 nobody of that name"), ("no", "550 5.7.1 This looks like spam")]
     assert wait_for(s.notices, "the user has a notice")[0].get_payload()[1].get_payload()[2]["Status"] == "5.7.1"
+
+
+class Exim(SmtpSession):
+    def answer(self, line):
+        return "550 Unrouteable address" if line.startswith("RCPT") else super().answer(line)
+
+
+def test_an_unclear_refusal_is_final_after_an_hour():
+    with contextlib.ExitStack() as undo:
+        mta = undo.enter_context(contextlib.closing(Smtp(session=Exim)))
+        m = JmapCluster({"backenda": ["backenda1"]})
+        clock = Clock(m.first, uptime=True)
+        undo.callback(m.start().stop)
+        s = Sender(m, undo.enter_context(contextlib.closing(m.new_user("backenda"))))
+        reload(m.first, smtp_host=mta.address)
+        s.submit()
+        wait_for(lambda: m.first.text().count("outbox.job.deferred") > 1, "it is tried again")
+        assert "outbox.job.failed" not in m.first.text()
+        clock.set(3700)
+        wait_for(lambda: "outbox.job.failed" in m.first.text(), "it is given up", 60)
 
 
 def test_the_sendmail_program_and_the_limits(m, new_sender, tmp_path):

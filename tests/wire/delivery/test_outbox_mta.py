@@ -100,18 +100,43 @@ def test_the_name_is_configured_and_extensions_count_after_tls(m, tmp_path):
     assert m.smtp.envelopes["tls@example.net"] == ("imap.example.org", {"BODY=8BITMIME"})
 
 
-@pytest.mark.parametrize("reply", ["554 5.7.1 <a@example.net>: Relay access denied", "550 relay not permitted", "535 5.7.8 wrong login",
-                                   "504 5.5.2 <imap>: Helo command rejected: need fully-qualified hostname", "554 5.3.5 misconfigured"])
-def test_a_refusal_of_the_backend_is_tried_again(m, reply):
+@contextlib.contextmanager
+def refusing_once(m, step, reply):
+    """STEP is a command, or "text" for the end of the message."""
     replies = [reply]
 
     class Session(mta.SmtpSession):
         def answer(self, line):
-            return replies.pop() if replies and line.startswith("RCPT") else super().answer(line)
+            return replies.pop() if replies and line.startswith(step) else super().answer(line)
+
+        def accept(self, mail):
+            return replies.pop() if replies and step == "text" else super().accept(mail)
 
     with contextlib.closing(mta.Smtp(session=Session)) as smtp, configured(m, smtp_host=smtp.address):
-        redirect(m, "a@example.net", reply.encode())
+        yield smtp
+
+
+@pytest.mark.parametrize("step, reply", [
+    ("RCPT", "554 5.7.1 <a@example.net>: Relay access denied"), ("RCPT", "550 5.7.54 SMTP; Unable to relay recipient in non-accepted domain"),
+    ("RCPT", "550 Kein Versand von hier"), ("RCPT", "535 5.7.8 wrong login"), ("RCPT", "504 5.5.2 <imap>: need fully-qualified hostname"),
+    ("RCPT", "550 5.4.1 Access denied"), ("MAIL", "550 5.7.1 not from you"), ("MAIL", "501 5.7.1 who are you"), ("DATA", "554 5.7.1 not now"),
+    ("text", "554 5.3.5 misconfigured")])
+def test_a_refusal_that_may_be_of_the_backend_is_tried_again(m, step, reply):
+    with refusing_once(m, step, reply) as smtp:
+        redirect(m, "a@example.net", f"{step} {reply}".encode())
         wait_for(lambda: any(mail.recipients == ["a@example.net"] for mail in smtp.mails()), "the second attempt")
+
+
+@pytest.mark.parametrize("step, reply", [
+    ("RCPT", "550 5.1.1 Relay access denied"), ("RCPT", "550 5.2.1 disabled"), ("RCPT", "501 malformed address"), ("MAIL", "552 too large"),
+    ("MAIL", "550 5.3.4 too large"), ("text", "554 5.7.1 Spam message rejected"), ("text", "550 This message contains a virus")])
+def test_a_refusal_of_the_mail_is_final(m, step, reply):
+    before = returned(m)
+    with refusing_once(m, step, reply) as smtp:
+        redirect(m, "a@example.net", f"{step} {reply}".encode())
+        wait_for(lambda: returned(m) == before + 1, "the message is in the INBOX")
+    assert not smtp.mails()
+    assert [(lost["user"], lost["why"]) for lost in status(m.first)["lost_forwards"]] == [("fred", f"smtp_host: {reply}")]
 
 
 def test_the_check_refuses_a_name_that_is_none(m):

@@ -17,6 +17,7 @@
 #include "converter.h"
 #include "domains.h"
 #include "ending.h"
+#include "forwarding_watch.h"
 #include "holds.h"
 #include "imap_session.h"
 #include "indexer.h"
@@ -385,6 +386,7 @@ static void reloaded(void *arg, const struct fault *tls_why)
 		log_event(LOG_ERROR, "backend.tls.unreadable", LOG_FAULT(tls_why));
 	backend_take_limits(b);
 	scripts_reload(b);
+	background_wake_now(&forwarding_watch);
 	mailbox_walk_examine(0, STORE_CHANGE_SCRIPTS);
 	log_event(LOG_INFO, "backend.role.reloaded");
 }

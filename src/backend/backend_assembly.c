@@ -6,6 +6,7 @@
 #include "admins_with_mail.h"
 #include "deleted_users_call.h"
 #include "domain_data_call.h"
+#include "forwarding_watch.h"
 #include "mailbox_survey.h"
 #include "mailbox_walk.h"
 #include "move_purge.h"
@@ -41,6 +42,7 @@ static struct background_job *const core_jobs[] = {
 	&type_conversion,  /* repairs the types of mailboxes from Cyrus */
 	&job_search,       /* finds stored jobs */
 	&script_watch,     /* finds scripts that cannot run */
+	&forwarding_watch, /* lists the users who forward to too many addresses */
 	&new_filters,      /* trains new spam filters */
 	&domain_usage,     /* counts and publishes the usage of domains */
 	&admins_with_mail, /* lists the administrators of domains who have mail */

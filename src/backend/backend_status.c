@@ -6,6 +6,7 @@
 #include "attachment_text.h"
 #include "backend_wing.h"
 #include "catch_up.h"
+#include "forwarding_watch.h"
 #include "indexer.h"
 #include "json.h"
 #include "metric.h"
@@ -122,6 +123,7 @@ void backend_status_json(void *arg, struct buffer *to)
 		outbox_status_json(b->outbox, to);
 		new_filters_status_json(b, to);
 		admins_with_mail_status_json(to);
+		forwarding_watch_status_json(to);
 		BACKEND_WINGS_EACH (wing, b, status_json)
 			wing->status_json(b, to);
 		receiver_status_json(b, to);

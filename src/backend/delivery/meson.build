@@ -10,6 +10,7 @@ layer_sources += files(
   'filter_rules.c',
   'filter_sender.c',
   'filtered_delivery.c',
+  'forwarding_watch.c',
   'learner.c',
   'lesson_choice.c',
   'lmtp_route.c',

@@ -10,6 +10,7 @@
 #include "factors.h"
 #include "guess_counts.h"
 #include "registry_remote.h"
+#include "rules_support.h"
 #include "sender_lists.h"
 
 struct summary {
@@ -108,6 +109,19 @@ bool account_summary_print_forwarding(const json_t *rules, struct printer *out)
 	return f.count > 0;
 }
 
+static void print_forwarding_state(const struct summary *s, const struct account *a, const json_t *rules)
+{
+	struct rules_support support = { .problem_code = NULL };
+	bool is_stopped;
+
+	if (account_summary_print_forwarding(rules, s->out))
+		support = rules_support_forwarding(s->config, a->name, a->server, forwarding_from_record(rules).count);
+	is_stopped = rules_support_is_forbidden(&support);
+	printer_field(s->out, "forwarding_stopped", cell_bool(is_stopped));
+	if (is_stopped)
+		printer_text(s->out, "forwarding is stopped: %s\n", support.problem.what);
+}
+
 static bool print_summary(void *arg, struct registry_txn *t, struct fault *why)
 {
 	static const struct table_column alias_columns[] = { { .key = "address" }, { 0 } };
@@ -133,7 +147,7 @@ static bool print_summary(void *arg, struct registry_txn *t, struct fault *why)
 	print_app_password_count(account_summary_count_app_passwords(t, &a), s->out);
 	account_summary_print_factors(account_summary_count_factors(t, s->config, &a), s->out);
 	print_guesses(s, t);
-	(void)account_summary_print_forwarding(registry_peek(t, RULES_RECORDS, bytes_of(a.id)), s->out);
+	print_forwarding_state(s, &a, registry_peek(t, RULES_RECORDS, bytes_of(a.id)));
 	printer_list(s->out, "aliases", alias_columns);
 	aliases_of_account(t, bytes_of(a.id), print_alias, s);
 	return true;

@@ -209,17 +209,19 @@ static void apply_forwarding(const struct args *a, json_t *record)
 static void print_forwarding(const struct rules_edit *e, const struct forwarding *f, const struct rules_support *s)
 {
 	static const struct table_column columns[] = { { .key = "address" }, { 0 } };
+	const bool is_stopped = rules_support_is_forbidden(s);
 	struct printer *out = e->args->out;
 
 	printer_field(out, "user", cell_str(e->user));
 	printer_list(out, "addresses", columns);
 	for (size_t i = 0; i < f->count; i++) {
 		PRINTER_ROW(out, cell_str(f->addresses[i]));
-		printer_text(out, "Mail for %s is forwarded to %s\n", e->user, f->addresses[i]);
+		printer_text(out, "Mail for %s is %sforwarded to %s\n", e->user, is_stopped ? "not " : "",
+		             f->addresses[i]);
 	}
 	if (f->count == 0)
 		printer_text(out, "Mail for %s is not forwarded.\n", e->user);
-	else
+	else if (!is_stopped)
 		printer_text(out, "%s copy is kept in the INBOX.\n", f->keeps_copy ? "A" : "No");
 	printer_field(out, "keep_copy", cell_bool(f->keeps_copy));
 	printer_field(out, "max_addresses", cell_number(s->max_addresses));

@@ -126,3 +126,8 @@ struct rules_support rules_support_forwarding(const struct config *config, const
 	s.problem_code = "forbidden";
 	return s;
 }
+
+bool rules_support_is_forbidden(const struct rules_support *s)
+{
+	return s->problem_code != NULL && strcmp(s->problem_code, "forbidden") == 0;
+}

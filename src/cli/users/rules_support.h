@@ -18,6 +18,8 @@ struct rules_support rules_support_vacation(const struct config *config, const c
 /* COUNT is the number of addresses. */
 struct rules_support rules_support_forwarding(const struct config *config, const char *user, const char *server,
                                               size_t count);
+/* Whether the site's settings keep the rule from being applied. */
+bool rules_support_is_forbidden(const struct rules_support *s);
 
 /* Whether the status of the daemon N has no FIELD, because it is of an earlier release. False if that is not known. */
 bool rules_support_lacks_field(const struct cluster_node *n, const char *field);

@@ -96,9 +96,11 @@ export function showVacation() {
 	})];
 }
 
-export function forwardingSummary({ addresses, problem }) {
+export function forwardingSummary({ addresses, problem, problem_code }) {
 	if (addresses.length === 0)
 		return "Your mail is not forwarded";
+	if (problem_code === "forbidden")
+		return [badge("warning", "Stopped"), " Mail is not forwarded to ", addresses.join(", ")];
 	return [badge(problem ? "warning" : "ok", "On"), problem ? " Mail may not reach " : " Mail is forwarded to ", addresses.join(", ")];
 }
 

@@ -39,7 +39,8 @@ const struct cli_command roost_crash_retry = {
 	.summary = "Forget crashes, and process their inputs again",
 	.operands = "[ID]",
 	.description = "Forgets the crashes of the input ID, on all daemons. If the bug has not been fixed, the input "
-	               "causes two more crashes, and is left out again.",
+	               "causes two more crashes, and is left out again. A delivery that is on hold also needs "
+	               "`roost queue release` afterwards.",
 	.example = "roost crash retry 5f0c2a9be41000c8",
 	.options = OPTIONS(OPTION_CLUSTER, { .name = "--all", .help = "Forget all crashes, including those of frontends." }),
 	.config = INSTALLED_ADMIN,

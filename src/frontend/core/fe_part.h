@@ -80,6 +80,8 @@ struct fe_part {
 	void (*restore_sender)(const struct config *config, struct bytes sender, struct buffer *to);
 	/* LMTP has received the probe ID (probe_address.h). MESSAGE is borrowed. */
 	void (*receive_probe)(struct fe_shard *shard, struct bytes id, struct bytes message);
+	/* An MTA on this host must not let the message QUEUE_ID expire. The id is borrowed, and may be invalid. */
+	void (*hold_message)(struct frontend *fe, struct bytes queue_id);
 	/* In a login process, take over C, whose input begins with a complete WIRE_HTTP. */
 	void (*accept_relayed_http)(struct frontend *fe, struct conn *c, bool is_console);
 	/* Respond to a user's request for "/". False: the request is not for this part. */

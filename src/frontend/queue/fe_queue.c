@@ -9,6 +9,7 @@
 #include "clock.h"
 #include "fe_part.h"
 #include "fe_postfix_log.h"
+#include "fe_queue_holds.h"
 #include "file.h"
 #include "graphs.h"
 #include "json.h"
@@ -52,6 +53,7 @@ static struct {
 	pthread_t thread;
 	int stop_fd;
 	bool has_thread;
+	atomic_bool is_stopping;
 	struct fe_postfix_log log;
 
 	pthread_mutex_t lock;
@@ -171,6 +173,9 @@ static void *follow_queue_service(void *arg)
 	while (fds[2].revents == 0) {
 		maintain_queue_streams(streams[0], streams[1]);
 		graphs_set_queue_length(known_queue_length());
+		/* The figures wake this thread every few seconds. */
+		if (queue_watch.status.fd >= 0)
+			fe_queue_holds_send(queue_watch.config, &queue_watch.is_stopping);
 		for (size_t i = 0; i < 2; i++)
 			fds[i] = (struct pollfd){ .fd = streams[i]->fd, .events = POLLIN };
 		(void)poll(fds, 3, are_streams_working() ? CURSOR_SAVE_MS : STREAM_RETRY_MS);
@@ -203,6 +208,7 @@ static void fe_queue_start(struct frontend *fe)
 	queue_watch.is_on = true;
 	(void)pthread_mutex_unlock(&queue_watch.lock);
 	queue_watch.config = config;
+	queue_watch.is_stopping = false;
 	queue_watch.status.fd = queue_watch.journal.fd = -1;
 	queue_watch.stop_fd = eventfd(0, EFD_CLOEXEC);
 	queue_watch.has_thread = queue_watch.stop_fd >= 0 &&
@@ -217,11 +223,18 @@ static void fe_queue_stop(struct frontend *fe)
 {
 	if (!queue_watch.has_thread)
 		return;
+	queue_watch.is_stopping = true;
 	(void)eventfd_write(queue_watch.stop_fd, 1);
 	(void)pthread_join(queue_watch.thread, NULL);
 	queue_watch.has_thread = false;
 	file_close(&queue_watch.stop_fd);
 	set_queue_figures(NULL);
+}
+
+static void fe_queue_hold_message(struct frontend *fe, struct bytes queue_id)
+{
+	if (config_string(fe->config, "queue_socket") != NULL)
+		fe_queue_holds_add(queue_id);
 }
 
 static bool has_stream_failed(const struct queue_stream *s)
@@ -278,6 +291,7 @@ static void fe_queue_json(struct frontend *fe, struct buffer *to)
 			json_key_string(to, "error", bytes_of(queue_watch.status.why.what));
 		else
 			add_queue_figures(to, false);
+		json_key_bool(to, "holds_left_out", !has_stream_failed(&queue_watch.status));
 		if (has_stream_failed(&queue_watch.journal))
 			json_key_string(to, "log_error", bytes_of(queue_watch.journal.why.what));
 		buffer_add_u8(to, '}');
@@ -305,4 +319,5 @@ const struct fe_part fe_queue_part = {
 	.stop = fe_queue_stop,
 	.status_json = fe_queue_json,
 	.metrics = fe_queue_metrics,
+	.hold_message = fe_queue_hold_message,
 };

@@ -17,6 +17,33 @@ static const char *describe_suspect(struct health *h, const json_t *s)
 	                  user[0] != '\0' ? " of user " : "", user);
 }
 
+/* A frontend of an earlier release holds nothing, and neither does one without a working queue service. */
+static bool do_all_frontends_hold(const struct health *h)
+{
+	size_t holding = 0;
+
+	HEALTH_EACH (f, h->frontends, h->frontend_count) {
+		if (json_get_flag(json_object_get(f->page, "queue"), "holds_left_out"))
+			holding++;
+		else if (f->life != HEALTH_DOWN)
+			return false;
+	}
+	return holding > 0;
+}
+
+/* ADVICE, with the fate of the deferred message. */
+static const char *advise_on_delivery(struct health *h, const char *advice)
+{
+	if (do_all_frontends_hold(h))
+		return health_say(
+			h,
+			"The hosts' Postfix holds the message, but any other MTA will bounce it. %s. Then find it with `roost queue list --state held`, and run: roost queue release ID",
+			advice);
+	h->effects |= MAIL_AT_RISK;
+	return health_say(h, "The MTA bounces the message when its queue lifetime ends, unless it is on hold there. %s",
+	                  advice);
+}
+
 static void judge_suspect(struct health *h, const json_t *s, int64_t now)
 {
 	const char *id = json_get_text(s, "id"), *daemon = json_get_text(s, "daemon");
@@ -33,6 +60,8 @@ static void judge_suspect(struct health *h, const json_t *s, int64_t now)
 		p.kind = PROBLEM_input_left_out;
 		p.text = health_say(h, "The %s is left out: %s", describe_suspect(h, s), last);
 		p.advice = health_say(h, "Report this bug. When it is fixed, run: roost crash retry %s", retry);
+		if (strcmp(json_get_text(s, "kind"), "delivery") == 0)
+			p.advice = advise_on_delivery(h, p.advice);
 	} else {
 		const bool was_signalled = released_text_is(bytes_of(json_get_text(s, "cause")),
 		                                            RELEASED_SIGNAL_FROM_OUTSIDE);

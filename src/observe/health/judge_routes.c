@@ -381,7 +381,7 @@ static void judge_deferring(struct health *h)
 			HEALTH_WARNING, PROBLEM_mail_deferred, "murder",
 			health_say(h, "Mail for %lld recipient%s is being deferred by %s: %s", (long long)count,
 	                           count == 1 ? "" : "s", names, reply),
-			"Look for mail.message.deferred in the log there. The MTA keeps the mail and tries again." });
+			"Look for mail.message.deferred in the log there. The MTA tries again until its queue lifetime ends." });
 }
 
 /* Only a notice: one user over quota can cause it on a quiet night. */
@@ -391,10 +391,10 @@ static void judge_deferrals(struct health *h)
 
 	if (h->severity == HEALTH_CRITICAL || deferred < DEFERRED_MANY)
 		return;
-	health_add(h,
-	           (struct health_finding){ HEALTH_NOTICE, PROBLEM_mail_deferred, "murder",
-	                                    health_say(h, "%.0f deliveries were deferred in the last minute", deferred),
-	                                    "The MTA keeps them and tries again. mailq there shows the reasons." });
+	health_add(h, (struct health_finding){
+			      HEALTH_NOTICE, PROBLEM_mail_deferred, "murder",
+			      health_say(h, "%.0f deliveries were deferred in the last minute", deferred),
+			      "The MTA tries again until its queue lifetime ends. mailq there shows the reasons." });
 }
 
 void judge_frontends(struct health *h)

@@ -3,11 +3,12 @@ import base64
 import json
 import shlex
 import smtplib
+import subprocess
 
 import pytest
 
 from internet import PASSWORD, PUBLIC_NAME, message, new_subject
-from roost import wait_for
+from roost import ROOT, wait_for
 
 
 @pytest.fixture
@@ -68,6 +69,28 @@ def test_mail_is_listed_held_released_and_deleted(site, user):
     assert (len(story["mta.accepted"]), len(story["mta.deferred"])) == (1, 3)
 
 
+@pytest.mark.slow
+def test_a_delivery_that_is_left_out_is_held_and_then_released(site, user):
+    def is_held():
+        site.sh(f"roost queue retry --to {user}@example.org")
+        return queued(site, f"--to {user}@example.org --state held")
+
+    subprocess.run(["cc", "-shared", "-fPIC", "-fno-builtin", "-o", site.host.root / "usr/lib/bugs.so", f"{ROOT}/tests/lib/decoder_bugs.c", "-ldl"], check=True)
+    unit = site.sh("systemctl list-units --plain --no-legend 'roost-backend*.service'").split()[0]
+    folder, restart = f"/run/systemd/system/{unit}.d", f"systemctl daemon-reload; systemctl restart {unit}"
+    site.sh(f"mkdir -p {folder}; printf '[Service]\\nEnvironment=LD_PRELOAD=/usr/lib/bugs.so BUGS_FIXED=/none\\n' > {folder}/bugs.conf; {restart}")
+    try:
+        subject = site.deliver(f"{user}@example.org", body="=B0=A1ABORT", Content_Type="text/plain; charset=euc-kr", Content_Transfer_Encoding="quoted-printable")
+        [held] = wait_for(is_held, "the message is on hold", 120, pause=10)
+        assert "451 4.6.0" in held["recipients"][0]["reason"]
+        assert "Postfix holds the message" in site.sh("roost status --json || true")
+    finally:
+        site.sh(f"rm {folder}/bugs.conf /usr/lib/bugs.so; {restart}; roost crash retry --all")
+    wait_for(lambda: "input_left_out" not in site.sh("roost status --json || true"), "the crashes are forgotten")
+    assert site.sh(f"roost queue release {held['id']}") == "Released 1 message."
+    site.stored(user, subject)
+
+
 def test_all_mail_of_a_user_is_found_whatever_its_sender(site, user):
     site.sh(f"roost alias add shop-{user}@example.org {user}")
     site.put_script(user, 'redirect "later-forwarded@example.net";')
@@ -111,7 +134,7 @@ def test_outgoing_mail_is_traced_to_the_answer_of_the_other_server(site, user):
         assert (accepted["user"], accepted["via"], accepted["msgid"]) == (user, "submission", f"{subject}@example.org")
         assert "192.0.2.77" in accepted["client"]
         assert [(e["to"], e["why"]) for e in story["mta.sent"]] == [("pat@example.net", "250 2.0.0 accepted by the provider")]
-        assert "550 nobody of that name" in story["mta.bounced"][0]["why"]
+        assert "550 5.1.1 nobody of that name" in story["mta.bounced"][0]["why"]
 
 
 def test_incoming_mail_is_traced_to_its_folder_and_through_a_second_hop(site, user):

@@ -9,6 +9,7 @@
 #include "deferrals.h"
 #include "fe_lmtp_pool.h"
 #include "fe_part.h"
+#include "fe_waiting_mail.h"
 #include "net_address.h"
 #include "policy.h"
 #include "role.h"
@@ -87,6 +88,7 @@ void fe_lmtp_verdict(struct fe_lmtp *s, struct bytes recipient, const struct fe_
 	buffer_fini(&user);
 	buffer_fini(&folder);
 	deferrals_note(recipient, why);
+	fe_waiting_note_reply(s, recipient, target, text);
 	reply_final(s, trace_reply(&a, text, bytes_of(s->id)));
 	arena_fini(&a);
 }
@@ -289,4 +291,5 @@ const struct fe_part fe_lmtp_part = {
 	FE_SERVICES({ .key = "lmtp_listen", .accept = fe_lmtp_accept, LMTP_SERVICE },
 	            { .key = "lmtpsocket", .is_local = true, .accept = fe_lmtp_accept, LMTP_SERVICE }),
 	.end_shard = lmtp_pools_stop,
+	.status_json = fe_waiting_json,
 };

@@ -15,4 +15,5 @@ layer_sources += files(
   'fe_lmtp_route.c',
   'fe_lmtp_session.c',
   'fe_lmtp_turns.c',
+  'fe_waiting_mail.c',
 )

@@ -8,6 +8,7 @@
 #include "fe_mta.h"
 #include "fe_part.h"
 #include "fe_policy.h"
+#include "fe_waiting_mail.h"
 #include "ip_address.h"
 #include "line_session.h"
 #include "log.h"
@@ -146,6 +147,8 @@ static void on_quota_checked(void *arg, const char *refusal, bool is_late)
 
 	(void)is_late;
 	s->check = NULL;
+	if (refusal != NULL)
+		fe_waiting_note_refusal(s->mta.lookup.fe, &s->recipient, refusal);
 	(void)answer_policy(s, refusal != NULL ? refusal : NO_OBJECTION);
 	conn_set_timeout(s->mta.conn, MTA_IDLE_MS);
 	conn_pause(s->mta.conn, false);

@@ -16,6 +16,7 @@ import damage
 import jmap
 from imap_commands import ok
 from local import delivery_code
+from postfix_queue import PostfixQueue
 from roost import ROOT, Murder, Raw, http, status, wait_for, wait_for_level
 from schedule import preload
 from threads import threads
@@ -135,6 +136,41 @@ def test_a_delivery_is_deferred(m, word, lines):
     assert delivery_code(m.front, "fred") == 250
     # If the role moves before the second hang is noticed, the frontend repeats the delivery at the partner.
     assert m.crashes in ((2,) if word == "ABORT" else (2, 3)) and "delivery of user fred is left out" in report(m)
+    assert "The MTA bounces the message" in " ".join(report(m).split())
+
+
+def test_a_delivery_is_put_on_hold(m, tmp_path):
+    """At the first attempt the queue service is down, and afterwards the message is still active."""
+    def attempt(queue_id, text=b"ABORT"):
+        header = f"Received: by mx (Postfix) id {queue_id}; today\r\nContent-Type: text/plain; charset=euc-kr\r\n"
+        return delivery_code(m.front, "fred", header.encode() + b"\r\n\xb0\xa1" + text + b"\r\n")
+
+    def held():
+        return {path.name for path in (queue.dir / "hold").iterdir()}
+
+    with contextlib.closing(PostfixQueue(tmp_path / "queue")) as queue:
+        m.front.values["queue_socket"] = queue.socket
+        m.front.write()
+        m.front.stop()
+        m.front.start()
+        wait_for(lambda: status(m.front)["ready"], "the frontend is ready")
+        deferred = {name: queue.add(name) for name in ("ACTIVE1", "SECOND2", "SOUND33")}
+        deferred["ACTIVE1"].rename(active := queue.dir / "active/ACTIVE1")
+        crash_twice(m, lambda: attempt("ACTIVE1"))
+        queue.close()
+        wait_for(lambda: "The MTA bounces the message" in " ".join(report(m).split()), "the status promises no hold")
+        assert [attempt("ACTIVE1"), attempt("SOUND33", b"sound"), attempt("SECOND2")] == [451, 250, 451]
+        queue.start()
+        assert wait_for(held, "a message is held") == {"SECOND2"}
+        active.rename(deferred["ACTIVE1"])
+        wait_for(lambda: held() == {"ACTIVE1", "SECOND2"}, "both messages are held")
+        shown = " ".join(report(m).split())
+        assert "Postfix holds the message" in shown and "roost queue release" in shown
+        (tmp_path / "fixed").touch()
+        m.roost("crash", "retry", re.search(r"crash retry (\w+)", shown)[1])
+        wait_for(lambda: all("crashes" not in status(d) for d in m.members.values()), "the crashes are forgotten")
+        m.roost("queue", "release", "ACTIVE1", "SECOND2")
+        assert not held() and attempt("ACTIVE1") == 250
 
 
 def test_a_command_is_refused(m):

@@ -126,6 +126,7 @@ void health_judge(json_t *facts, struct health *h)
 		judge_queue_disks(h);
 		judge_mail_paths(h);
 		judge_queues(h);
+		judge_users_mail(h);
 		judge_site(h);
 	}
 	judge_status_ports(h);

@@ -87,6 +87,7 @@ void judge_outcomes(struct health *h);
 /* A full disk also fails the probes, so this precedes judge_mail_paths(). */
 void judge_queue_disks(struct health *h);
 void judge_queues(struct health *h);
+void judge_users_mail(struct health *h);
 void judge_service_address(struct health *h);
 void judge_mail_paths(struct health *h);
 /* PATH is the "mail_path" of the frontend F. */

@@ -34,6 +34,18 @@ const char *health_join(struct health *h, const char *list, const char *item)
 	return list[0] == '\0' ? item : health_say(h, "%s, %s", list, item);
 }
 
+const char *health_join_names(struct health *h, const json_t *names, bool has_more)
+{
+	const size_t max_named = 5;
+	const char *list = "";
+
+	for (size_t i = 0; i < json_array_size(names) && i < max_named; i++) {
+		if (json_is_string(json_array_get(names, i)))
+			list = health_join(h, list, json_string_value(json_array_get(names, i)));
+	}
+	return has_more || json_array_size(names) > max_named ? health_say(h, "%s and others", list) : list;
+}
+
 const char *health_name(struct health *h, const struct health_daemon *d)
 {
 	HEALTH_EACH (other, h->daemons, h->daemon_count) {

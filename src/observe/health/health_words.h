@@ -8,6 +8,8 @@
 const char *health_say(struct health *h, const char *fmt, ...) __attribute__((format(printf, 2, 3), nonnull(2)));
 /* LIST, which may be empty, a comma and ITEM. */
 const char *health_join(struct health *h, const char *list, const char *item);
+/* The first five strings of the array NAMES, with "and others" if it is longer or HAS_MORE. */
+const char *health_join_names(struct health *h, const json_t *names, bool has_more);
 /* With its server in front if another daemon has the same name. */
 const char *health_name(struct health *h, const struct health_daemon *d);
 /* "the host 192.0.2.1", or "its host". */

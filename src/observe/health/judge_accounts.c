@@ -3,20 +3,8 @@
 
 #include "health_private.h"
 
-#define MAX_NAMED 5
 #define STALLED_S 3   /* a busy disk delays a commit for less */
 #define OUTDATED_S 60 /* longer than it takes to load a large registry */
-
-static const char *join_names(struct health *h, const json_t *names, bool has_more)
-{
-	const char *list = "";
-
-	for (size_t i = 0; i < json_array_size(names) && i < MAX_NAMED; i++) {
-		if (json_is_string(json_array_get(names, i)))
-			list = health_join(h, list, json_string_value(json_array_get(names, i)));
-	}
-	return has_more || json_array_size(names) > MAX_NAMED ? health_say(h, "%s and others", list) : list;
-}
 
 void judge_missing_accounts(struct health *h)
 {
@@ -31,7 +19,7 @@ void judge_missing_accounts(struct health *h)
 			      health_say(h, "%s%lld user%s no INBOX, and their mail is deferred: %s",
 	                                 json_get_flag(missing, "more") ? "At least " : "", (long long)count,
 	                                 count == 1 ? " has" : "s have",
-	                                 join_names(h, names, (size_t)count > json_array_size(names))),
+	                                 health_join_names(h, names, (size_t)count > json_array_size(names))),
 			      "Run: roost user missing (it changes nothing, and shows how to restore them)" });
 }
 
@@ -70,7 +58,7 @@ static void judge_audit_events(struct health *h, struct health_daemon *d)
 static void judge_restriction(struct health *h, const struct health_daemon *d)
 {
 	const json_t *wall = json_object_get(d->page, "restrict_backends");
-	const char *names = join_names(h, json_object_get(wall, "waits_for"), false);
+	const char *names = health_join_names(h, json_object_get(wall, "waits_for"), false);
 	const char *advice =
 		"Give every daemon this version and the same restrict_backends, and every frontend a login process. Then restart them.";
 
@@ -191,9 +179,10 @@ const char *judge_account_upgrade(struct health *h)
 
 	if (json_array_size(ignoring) > 0)
 		return health_say(h, "Accounts, their passwords and aliases are ignored by an earlier release on %s",
-		                  join_names(h, ignoring, false));
+		                  health_join_names(h, ignoring, false));
 	if (json_array_size(awaited) > 0 && awaited_servers(h)[0] == '\0')
-		return health_say(h, "Accounts begin when this version has run on %s", join_names(h, awaited, false));
+		return health_say(h, "Accounts begin when this version has run on %s",
+		                  health_join_names(h, awaited, false));
 	return "";
 }
 

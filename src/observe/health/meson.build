@@ -27,6 +27,7 @@ layer_sources += files(
   'judge_site.c',
   'judge_site_hosts.c',
   'judge_slow_members.c',
+  'judge_users_mail.c',
 )
 layer_deps = [dep_jansson]
 layer_dirs = ['problems']

@@ -14,11 +14,12 @@ from managesieve import install
 from mta import Program
 from roost import reload, status, wait_for
 from tools import roost
+from watched import problems
 
 REQUIRE = 'require ["fileinto", "copy", "mailbox", "imap4flags", "reject", "vacation", "special-use"];'
 BEFORE = 'if exists "X-Quarantine" { fileinto :create "Quarantine"; }'
 AFTER = 'if exists "X-Late-Spam" { fileinto :create "Spam"; } elsif exists "X-Late-Discard" { discard; }'
-USERS = ["ann", "bob", "cy", "dan", "eve", "fay", "gus", "hal", "ida", "jo", "kim", "lee", "max", "ned", "oz"]
+USERS = ["ann", "bob", "cy", "dan", "eve", "fay", "gus", "hal", "ida", "jo", "kim", "lee", "max", "ned", "oz", "pia", "quin", "rex", "sam"]
 ELSEWHERE = "me@elsewhere.example"
 
 
@@ -188,6 +189,44 @@ def test_mail_that_the_mta_defers_or_refuses_is_not_lost(m):
     change(m, "forward", "max", "never@elsewhere.example", "--no-copy")
     send(m, "max", "refused")
     wait_for(lambda: stored(m, "max", criteria="KEYWORD $SieveFailed") == stored(m, "max") == ["refused"], "the INBOX has the message")
+    assert "1 message for max" in wait_for(lambda: problems(m.front)["forward_lost", "max/backenda1"], "the status names the user")
+
+
+def test_an_expired_forward_is_a_problem_and_a_suspended_one_is_not(m):
+    for user in "pia", "quin":
+        change(m, "forward", user, ELSEWHERE, "--no-copy")
+    m.mta.set_down(True)
+    for user in "pia", "quin":
+        send(m, user, "waits")
+    change(m, "disable", "pia")
+    wait_for(lambda: status(m.first)["outbox_jobs"] == 1, "the forward of the disabled user is withheld")
+    reload(m.first, outbox_expire_s=1)
+    assert "expired" in wait_for(lambda: problems(m.front)["forward_lost", "quin/backenda1"], "the status names the user", 60)
+    assert ("forward_lost", "pia/backenda1") not in problems(m.front)
+    reload(m.first, outbox_expire_s=None)
+    m.mta.set_down(False)
+    assert_sent(m, [], [])
+
+
+@pytest.mark.parametrize("limit", [{"sieve_max_redirects": 2}, {"sieve_max_actions": 3}], ids=["redirects", "actions"])
+def test_a_lower_limit_names_the_users_whose_forwarding_it_stops(m, limit):
+    def stopped():
+        return problems(m.front).get(("forwarding_stopped", "backenda"), "")
+
+    addresses = [f"{name}@elsewhere.example" for name in "abc"]
+    change(m, "forward", "rex", *addresses)
+    change(m, "forward", "sam", *addresses[:2])
+    reload(m.first, **limit)
+    assert wait_for(stopped, "the status has the problem").endswith("is 2: rex")
+    assert "is forwarded" not in m.roost("user", "forward", "rex") and "is forwarded" in m.roost("user", "forward", "sam")
+    assert "forwarding is stopped" in m.roost("user", "show", "rex") and "is stopped" not in m.roost("user", "show", "sam")
+    reload(m.first, user_forwarding="no")
+    wait_for(lambda: not stopped(), "a site that forbids forwarding has no problem")
+    reload(m.first, user_forwarding=None)
+    wait_for(stopped, "the problem is back")
+    change(m, "forward", "rex", *addresses[:2])
+    wait_for(lambda: not stopped(), "the problem has ended")
+    reload(m.first, **dict.fromkeys(limit))
 
 
 def test_a_stale_claim_of_the_name_forwards_nothing(m):

@@ -5,6 +5,16 @@ PROBLEM(mail_deferred, AS_WARNING | AS_NOTICE, MAIL_DELAYED,
 	"A recipient got 4xx in the last minute, other than for quota, and no other reply since. A critical problem "
 	"hides this. It is a notice if ten deliveries were deferred in a minute for other reasons, such as quota.")
 
+PROBLEM(mailbox_deferring, AS_WARNING, MAIL_DELAYED | MAIL_AT_RISK,
+	"Mail for {} has been deferred for hours", "Mail for {} is no longer deferred",
+	"A full or missing mailbox has [deferred mail for two hours](status.md#mailboxes-that-defer-mail), which will "
+	"bounce in the end. A delivery to it ends this, and so do seven hours without an attempt.")
+
+PROBLEM(mailboxes_deferring, AS_WARNING, MAIL_DELAYED | MAIL_AT_RISK,
+	"Further mailboxes defer mail at {}", "No further mailboxes defer mail at {}",
+	"`mailbox_deferring` applies to more than ten mailboxes of a frontend, or `log_addresses: no` hides an "
+	"address.")
+
 PROBLEM(mail_program_down, AS_CRITICAL | AS_WARNING, NO_EFFECT,
 	"{2} does not work on {1}", "{2} works again on {1}",
 	"A program on [the mail path](status.md#what-the-status-reports) is stopped, hangs or answers wrongly. For "
@@ -82,6 +92,16 @@ PROBLEM(outbox_stuck, AS_WARNING | AS_NOTICE, MAIL_DELAYED,
 	"The outbox of {} is stuck", "The outbox of {} works again",
 	"A job in [the outbox](sieve.md#the-outbox) is older than `outbox_warn_s`.",
 	.likely_symptom_of = OUTAGE_TRAINING_SERVER)
+
+PROBLEM(forward_lost, AS_WARNING | AS_NOTICE, NO_EFFECT,
+	"Mail for {1} was not forwarded", "No mail for {1} was given up recently",
+	"A user's redirect in [the outbox](sieve.md#the-outbox) was refused, or has expired. This is a warning for an "
+	"hour, and a notice for the rest of a day. A disabled or locked user does not cause it.")
+
+PROBLEM(forwarding_stopped, AS_WARNING | AS_NOTICE, NO_EFFECT,
+	"Forwarding is stopped for users on {}", "No forwarding is stopped on {}",
+	"Users [forward](sieve.md#the-out-of-office-reply-and-forwarding) to more addresses than `sieve_max_redirects` "
+	"or `sieve_max_actions` allows, so none of their mail is forwarded. If the limit is 0, this is a notice.")
 
 PROBLEM(sending_limited, AS_WARNING, USERS_SOME,
 	"{} has reached the limit on sending", "{} is below the limit on sending",

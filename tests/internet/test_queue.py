@@ -134,7 +134,7 @@ def test_outgoing_mail_is_traced_to_the_answer_of_the_other_server(site, user):
         assert (accepted["user"], accepted["via"], accepted["msgid"]) == (user, "submission", f"{subject}@example.org")
         assert "192.0.2.77" in accepted["client"]
         assert [(e["to"], e["why"]) for e in story["mta.sent"]] == [("pat@example.net", "250 2.0.0 accepted by the provider")]
-        assert "550 5.1.1 nobody of that name" in story["mta.bounced"][0]["why"]
+        assert "550 nobody of that name" in story["mta.bounced"][0]["why"]
 
 
 def test_incoming_mail_is_traced_to_its_folder_and_through_a_second_hop(site, user):

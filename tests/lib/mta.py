@@ -82,7 +82,7 @@ class SmtpSession(socketserver.StreamRequestHandler):
         if verb == "RCPT":
             self.recipients.append(address)
             self.server.tried.append(address)
-            return {"never": "550 5.1.1 nobody of that name", "later": "451 later"}.get(address[:5], "250 ok")
+            return {"never": "550 nobody of that name", "later": "451 later"}.get(address[:5], "250 ok")
         return self.data() if verb == "DATA" else "250 ok"
 
     def data(self):

@@ -20,6 +20,7 @@ MESSAGE = re.compile(r"(->|\.) what\b")
 FOREIGN = {
     "src/backend/cyrus/send/cyrus_copy.c": "Cyrus",
     "src/backend/outbox/outbox_mta.c": "Exim and Postfix",
+    "src/backend/outbox/outbox_smtp.c": "MTAs",
     "src/cli/import/import_imap.c": "Exchange",
     "src/cli/import/import_link.c": "Exchange and Gmail",
     "src/io/etcd/etcd_call.c": "etcd",

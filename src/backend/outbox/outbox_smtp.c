@@ -49,6 +49,20 @@ enum smtp_refusal {
 	REFUSAL_UNCLEAR,
 };
 
+/* The standard texts of Postfix, Exim and Sendmail. */
+static bool has_text_about_host(struct bytes reply)
+{
+	static const char *const texts[] = { "relay access denied",    "relay not permitted",   "relaying denied",
+		                             "client host rejected",   "helo command rejected", "not logged in",
+		                             "authentication required" };
+
+	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+		if (bytes_search_lower(reply, bytes_of(texts[i])) < reply.n)
+			return true;
+	}
+	return false;
+}
+
 /* MTAs delay the refusal of a host until RCPT, and may give it the same codes as a policy about the recipient: 5.7.1,
  * or a bare 550 in Exim. A server that has read the text has admitted this host. */
 static enum smtp_refusal classify_smtp_refusal(const struct smtp_client *s)
@@ -69,7 +83,12 @@ static enum smtp_refusal classify_smtp_refusal(const struct smtp_client *s)
 	/* The syntax of an address, the size, a parameter, and a domain without mail. */
 	if (bytes_has_word(BYTES_LIT("501 552 555 556"), code) && !bytes_starts(status, BYTES_LIT("5.7.")))
 		return REFUSAL_OF_MAIL;
-	return bytes_equal_str(status, "5.3.4") ? REFUSAL_OF_MAIL : REFUSAL_UNCLEAR;
+	if (bytes_equal_str(status, "5.3.4"))
+		return REFUSAL_OF_MAIL;
+	if (has_text_about_host(bytes_of(s->reply)))
+		return REFUSAL_OF_HOST;
+	/* Without an enhanced status, this is how a server reports an unknown address. */
+	return bytes_starts(status, BYTES_LIT("5.")) ? REFUSAL_UNCLEAR : REFUSAL_OF_MAIL;
 }
 
 static enum attempt attempt_of_smtp_refusal(const struct smtp_client *s, const struct outgoing *mail)

@@ -159,18 +159,18 @@ def test_a_refused_message_has_the_reply_to_its_data(m, new_sender):
     reload(backend, smtp_host=m.mta.address)
     mta.close()
     assert [(x["delivered"], x["smtpReply"]) for x in final["deliveryStatus"].values()] == [
-        ("no", "550 5.1.1 nobody of that name"), ("no", "550 5.7.1 This looks like spam")]
+        ("no", "550 nobody of that name"), ("no", "550 5.7.1 This looks like spam")]
     assert wait_for(s.notices, "the user has a notice")[0].get_payload()[1].get_payload()[2]["Status"] == "5.7.1"
 
 
-class Exim(SmtpSession):
+class UnclearSession(SmtpSession):
     def answer(self, line):
-        return "550 Unrouteable address" if line.startswith("RCPT") else super().answer(line)
+        return "550 5.4.1 Access denied" if line.startswith("RCPT") else super().answer(line)
 
 
 def test_an_unclear_refusal_is_final_after_an_hour():
     with contextlib.ExitStack() as undo:
-        mta = undo.enter_context(contextlib.closing(Smtp(session=Exim)))
+        mta = undo.enter_context(contextlib.closing(Smtp(session=UnclearSession)))
         m = JmapCluster({"backenda": ["backenda1"]})
         clock = Clock(m.first, uptime=True)
         undo.callback(m.start().stop)

@@ -177,7 +177,7 @@ def test_an_unsent_mail_is_shown_and_leaves_through_any_mta():
 def test_a_refused_address_neither_delays_nor_repeats_the_others_mail():
     with alerting(to=f"never@example.org {OUTSIDE}") as m:
         m.add_frontend().kill()
-        assert "550 5.1.1 nobody" in words(wait_mail(m, 2))
+        assert "550 nobody" in words(wait_mail(m, 2))
         pass_rounds(m, 12)
         assert len(m.mails) == 2
         done = roost("test-alert", m.first, status=1)

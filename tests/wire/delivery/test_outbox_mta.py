@@ -118,7 +118,7 @@ def refusing_once(m, step, reply):
 
 @pytest.mark.parametrize("step, reply", [
     ("RCPT", "554 5.7.1 <a@example.net>: Relay access denied"), ("RCPT", "550 5.7.54 SMTP; Unable to relay recipient in non-accepted domain"),
-    ("RCPT", "550 Kein Versand von hier"), ("RCPT", "535 5.7.8 wrong login"), ("RCPT", "504 5.5.2 <imap>: need fully-qualified hostname"),
+    ("RCPT", "550 relay not permitted"), ("RCPT", "535 5.7.8 wrong login"), ("RCPT", "504 5.5.2 <imap>: need fully-qualified hostname"),
     ("RCPT", "550 5.4.1 Access denied"), ("MAIL", "550 5.7.1 not from you"), ("MAIL", "501 5.7.1 who are you"), ("DATA", "554 5.7.1 not now"),
     ("text", "554 5.3.5 misconfigured")])
 def test_a_refusal_that_may_be_of_the_backend_is_tried_again(m, step, reply):
@@ -128,7 +128,7 @@ def test_a_refusal_that_may_be_of_the_backend_is_tried_again(m, step, reply):
 
 
 @pytest.mark.parametrize("step, reply", [
-    ("RCPT", "550 5.1.1 Relay access denied"), ("RCPT", "550 5.2.1 disabled"), ("RCPT", "501 malformed address"), ("MAIL", "552 too large"),
+    ("RCPT", "550 5.1.1 Relay access denied"), ("RCPT", "550 5.2.1 disabled"), ("RCPT", "550 Unrouteable address"), ("RCPT", "501 malformed address"), ("MAIL", "552 too large"),
     ("MAIL", "550 5.3.4 too large"), ("text", "554 5.7.1 Spam message rejected"), ("text", "550 This message contains a virus")])
 def test_a_refusal_of_the_mail_is_final(m, step, reply):
     before = returned(m)

@@ -223,16 +223,16 @@ def test_each_recipient_has_a_result(s):
     submission = s.submit(envelope=envelope(s.address, never, s.to, later))
     status = s.wait_until_final(submission)["deliveryStatus"]
     assert {r: (x["delivered"], x["smtpReply"]) for r, x in status.items()} == {
-        never: ("no", "550 5.1.1 nobody of that name"), s.to: ("unknown", "250 ok"), later: ("queued", "451 later")}
+        never: ("no", "550 nobody of that name"), s.to: ("unknown", "250 ok"), later: ("queued", "451 later")}
     wait_for(lambda: s.cluster.mta.attempts().count(later) > 1, "the deferred recipient is tried again")
     assert len(s.sent()) == 1 and s.cluster.mta.attempts().count(never) == 1
     (notice,) = s.notices()
     text, report, original = notice.get_payload()
     assert never in text.get_content() and later not in text.get_content() and original.get_content()["Subject"] == "Hello"
-    assert [(r["Final-Recipient"], r["Action"], r["Status"]) for r in report.get_payload()[1:]] == [("rfc822; " + never, "failed", "5.1.1")]
+    assert [(r["Final-Recipient"], r["Action"], r["Status"]) for r in report.get_payload()[1:]] == [("rfc822; " + never, "failed", "5.0.0")]
     story = run("trace", original.get_content()["Message-ID"], "-C", s.cluster.config)
     by_sender = run("trace", "--from", s.address, "-C", s.cluster.config)
-    for line in f"submitted from {s.address} by {s.user.name}", f"for {s.to}: the MTA took it", f"gave up on it for {never}: 550 5.1.1 nobody":
+    for line in f"submitted from {s.address} by {s.user.name}", f"for {s.to}: the MTA took it", f"gave up on it for {never}: 550 nobody":
         assert line in story and line in by_sender
     assert f"notice of non-delivery was stored in user.{s.user.name} " in story and not any(x in story for x in ("#jmap", "Sieve", later))
 

@@ -50,7 +50,8 @@ static enum attempt send_within_limit(struct job_mailing *m, uint64_t max)
 		                             .recipients = m->recipients,
 		                             .recipient_count = m->count };
 	const struct outgoing mail = { &envelope,  buffer_bytes(&m->text),  still_owns_mailing, p,
-		                       m->results, p->task.user.names.user, r->job.id,          NULL };
+		                       m->results, p->task.user.names.user, r->job.id,          NULL,
+		                       false };
 	const struct bytes user = p->task.user.names.user;
 	const uint64_t now_ms = clock_mono_ms();
 	struct sending_charge charge;

@@ -120,7 +120,7 @@ layer_uses = {
   'frontend/path': ['autoconfig', 'frontend/lmtp'],
   'frontend/mta': ['frontend/path'],
   'frontend/policy': ['sending', 'frontend/mta'],
-  'frontend/queue': ['postfix', 'frontend/core'],
+  'frontend/queue': ['mta', 'postfix', 'frontend/core'],
   'frontend/site': ['frontend/web', 'frontend/policy', 'frontend/queue'],
 
   'directory/records': ['base', 'names', 'mupdate', 'replica', 'net', 'auth', 'kv', 'grants', 'client', 'peer', 'registry', 'runner', 'accounts'],

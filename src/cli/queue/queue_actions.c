@@ -14,6 +14,7 @@
 #include "json.h"
 #include "map.h"
 #include "queue_service.h"
+#include "target_address.h"
 #include "words.h"
 
 #define LIST_SCAN_MS 20000
@@ -56,12 +57,22 @@ static bool address_matches(struct bytes filter, struct bytes address)
 	return filter.n == 0 || bytes_equal_nocase(filter, address);
 }
 
+/* A mailbox of an alias also matches the alias. */
+static bool recipient_matches(struct bytes filter, struct bytes recipient)
+{
+	struct target_address target;
+
+	if (target_address_split(recipient, &target) && address_matches(filter, target.alias))
+		return true;
+	return address_matches(filter, recipient);
+}
+
 static bool envelope_matches(const struct queue_request *r, const struct postfix_envelope *e)
 {
 	bool has_recipient = r->recipient.n == 0;
 
 	for (size_t i = 0; !has_recipient && i < e->recipient_count; i++)
-		has_recipient = address_matches(r->recipient, e->recipients[i]);
+		has_recipient = recipient_matches(r->recipient, e->recipients[i]);
 	return has_recipient && address_matches(r->sender, e->sender) && queued_age_s(e) >= r->min_age_s &&
 	       (r->user.n == 0 || bytes_equal_nocase(r->user, e->user));
 }

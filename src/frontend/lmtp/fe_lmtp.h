@@ -36,6 +36,7 @@ struct fe_recipient {
 	char *address;        /* between < and > */
 	char *alias;          /* the address of the RCPT, if ADDRESS is one of its targets; owned; else NULL */
 	char *account, *user; /* the id and name of an alias's target; owned; else NULL */
+	bool is_split;        /* the RCPT has named only this target of ALIAS */
 	bool shares_rcpt;     /* it belongs to the same RCPT as the previous recipient */
 	char server[LOCATIONS_SERVER_MAX];
 	/* The address's folder, if SERVER is asked in its place because it has the owner's scripts; owned; else NULL.

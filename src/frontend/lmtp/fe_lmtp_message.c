@@ -6,6 +6,7 @@
 
 #include "alloc.h"
 #include "fe_lmtp_session.h"
+#include "fe_waiting_mail.h"
 #include "trace_header.h"
 
 struct fe_lmtp_waiter {
@@ -33,6 +34,10 @@ static void finish(struct fe_lmtp *s)
 
 		count = fe_recipients_of_rcpt(&s->rcpts[i], s->rcpt_count - i);
 		r = fe_recipients_verdict(&s->rcpts[i], count);
+		for (const struct fe_recipient *other = &s->rcpts[i]; other < &s->rcpts[i + count]; other++) {
+			if (other != r)
+				fe_waiting_note_reply(s, bytes_of(other->address), other, other->reply);
+		}
 		(void)atomic_fetch_add(r->reply[0] == '2' ? &s->fe->accepted : &s->fe->refused, 1);
 		if (r->reply[0] != '4')
 			fe_lmtp_finish_rcpt(s, r);

@@ -4,6 +4,7 @@
 #include "alloc.h"
 #include "fe_lmtp_session.h"
 #include "naming.h"
+#include "target_address.h"
 
 #define PIPELINED_MAX (64u << 10) /* bytes of waiting commands among which DATA is looked for */
 /* The filter keeps spam from an alias's outside addresses by turning the alias into its local form. */
@@ -109,6 +110,7 @@ static bool look_up_rcpt(struct fe_lmtp *s, struct bytes address, bool ignores_q
 		return false;
 	line_session_enter(&s->line, LINE_COMMAND);
 	if (result == FE_ADDRESS_FOUND) {
+		s->rcpts[first].is_split = target_address_has_prefix(address);
 		accept_rcpt(s, first, ignores_quota);
 	} else if (result == FE_ADDRESS_UNKNOWN && s->lookup.is_local_only && s->lookup.targets.count > 0) {
 		fe_lmtp_verdict(s, address, NULL, SPAM_NOT_FORWARDED);

@@ -61,6 +61,7 @@ static void name_delivery(struct fe_lmtp *s, const struct lmtp_command *mail)
 void fe_lmtp_verdict(struct fe_lmtp *s, struct bytes recipient, const struct fe_recipient *target, const char *text)
 {
 	struct buffer user = { 0 }, folder = { 0 };
+	const bool is_split = target != NULL && target->is_split;
 	struct bytes why = bytes_of(text);
 	struct arena a = { 0 };
 
@@ -87,7 +88,7 @@ void fe_lmtp_verdict(struct fe_lmtp *s, struct bytes recipient, const struct fe_
 	});
 	buffer_fini(&user);
 	buffer_fini(&folder);
-	deferrals_note(recipient, why);
+	deferrals_note(is_split ? bytes_of(target->address) : recipient, why);
 	fe_waiting_note_reply(s, recipient, target, text);
 	reply_final(s, trace_reply(&a, text, bytes_of(s->id)));
 	arena_fini(&a);

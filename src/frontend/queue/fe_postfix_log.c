@@ -12,6 +12,7 @@
 #include "probe_address.h"
 #include "queue_request.h"
 #include "registry.h"
+#include "target_address.h"
 #include "trace.h"
 
 void fe_postfix_log_init(struct fe_postfix_log *log, const struct config *config)
@@ -96,9 +97,29 @@ static void name_local_recipient(const struct config *config, struct trace_line 
 	registry_end(&t);
 }
 
+/* The event gets the alias as its recipient, as the events of LMTP have it. False: it is about no target of an alias.
+ */
+static bool name_target_of_alias(struct trace_line *l, struct arena *a)
+{
+	struct target_address target;
+	struct registry_txn *t;
+	struct account account;
+
+	if (l->kind == TRACE_MTA_REFUSED || !target_address_split(l->text[TRACE_TO], &target))
+		return false;
+	l->text[TRACE_TO] = target.alias;
+	l->text[TRACE_MBOX] = target.label;
+	t = registry_read();
+	if (target.reference.p[0] == REFERENCE_ACCOUNT && account_by_id(t, bytes_from(target.reference, 1), &account))
+		l->text[TRACE_USER] = arena_copy(a, bytes_of(account.name));
+	registry_end(&t);
+	return true;
+}
+
 static void record_postfix_event(struct fe_postfix_log *log, struct trace_line *l, struct arena *a)
 {
-	name_local_recipient(log->config, l, a);
+	if (!name_target_of_alias(l, a))
+		name_local_recipient(log->config, l, a);
 	if (!config_switch(log->config, "log_addresses") && l->kind != TRACE_MTA_RETURNED &&
 	    !(l->kind == TRACE_MTA_FILTERED && bytes_starts(l->text[TRACE_WHY], BYTES_LIT("X-Spam-Flag:"))))
 		l->text[TRACE_WHY] = postfix_log_codes(l->text[TRACE_WHY], a);

@@ -70,6 +70,14 @@ def test_a_full_mailbox_is_named_until_it_accepts_mail(m):
     wait_for_names(m)
 
 
+def test_each_waiting_target_of_a_joint_reply_is_named(m):
+    for user in "fred", "bob":
+        fill(m, user)
+    m.alias("add", "team@example.org", "fred", "bob")
+    assert m.send("team@example.org", message=queued(3 * HOUR))[1][0][0] == 452
+    wait_for_names(m, "fred", "bob")
+
+
 def test_the_wait_lasts_from_the_first_attempt_to_the_latest(m):
     """Fred's mail is deferred by LMTP, and Bob's at port 25."""
     def attempt():

@@ -30,6 +30,7 @@ extern struct background_job domain_usage;
 extern struct background_job quota_setter;
 extern struct background_job site_migration;
 extern struct background_job provisioner;
+extern struct background_job open_renames;
 
 static struct background_job *const core_jobs[] = {
 	&mailbox_survey,   /* lists the mailboxes that a new master has to visit */
@@ -50,6 +51,7 @@ static struct background_job *const core_jobs[] = {
 	&site_migration,   /* copies global scripts and metadata to the registry */
 	&registry_journal, /* copies the registry to the journal */
 	&provisioner,      /* creates the mailboxes of new accounts */
+	&open_renames,     /* reports the outcome of interrupted renames of shared folders */
 	&remains_sweep,    /* returns or discards the remains of deleted users */
 	NULL,
 };

@@ -25,6 +25,7 @@ layer_sources += files(
   'drained.c',
   'event_history.c',
   'factors.c',
+  'folder_rename.c',
   'folder_senders.c',
   'forgetting.c',
   'group.c',

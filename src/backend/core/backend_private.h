@@ -153,6 +153,7 @@ void backend_post_attribute(struct backend *b, struct bytes mailbox, const struc
 void backend_compare_list(struct backend *b);
 void backend_name_begin(struct backend *b, struct bytes name);
 void backend_name_end(struct backend *b, struct bytes name);
+bool backend_name_is_in_use(struct backend *b, struct bytes name);
 
 /* ---- for backend.c ---- */
 

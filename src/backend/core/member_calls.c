@@ -118,6 +118,18 @@ void backend_name_end(struct backend *b, struct bytes name)
 	(void)pthread_rwlock_unlock(&b->member_lock);
 }
 
+bool backend_name_is_in_use(struct backend *b, struct bytes name)
+{
+	struct local_member *d;
+	bool is_in_use;
+
+	(void)pthread_rwlock_rdlock(&b->member_lock);
+	d = atomic_load(&b->local_member);
+	is_in_use = d != NULL && member_name_is_in_use(d, name);
+	(void)pthread_rwlock_unlock(&b->member_lock);
+	return is_in_use;
+}
+
 struct posted_attribute {
 	struct arena arena; /* holds what the intent points to */
 	struct attribute_change change;

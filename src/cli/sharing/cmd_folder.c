@@ -2,6 +2,7 @@
 #include "cluster.h"
 #include "domain_edit.h"
 #include "folder_aliases.h"
+#include "folder_rename.h"
 #include "page_options.h"
 
 static bool parse_folder(struct folder_admin *f, const char *typed, struct bytes *name_r, struct fault *why)
@@ -107,7 +108,7 @@ static bool run_folder_rename(const struct args *a, struct fault *why)
 
 	if (!parse_folder(f, a->operands[0], &from, why) || !parse_folder(f, a->operands[1], &to, why) ||
 	    !check_owner(f, to, why) || !folder_aliases_find(f, from, &aliases, why) ||
-	    (inbox_above(to).n > 0 && !folder_aliases_check_none(f, &aliases, why)) ||
+	    (!folder_rename_suits_aliases(from, to) && !folder_aliases_check_none(f, &aliases, why)) ||
 	    !folder_run(f, "RENAME", from, folder_argument(f, to), why))
 		return false;
 	printer_field(a->out, "from", cell_str(folder_display(f, from)));

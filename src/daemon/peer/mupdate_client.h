@@ -63,6 +63,7 @@ struct user_job_line {
 #define MUPDATE_LEVEL_COMPLAINTS 8
 #define MUPDATE_LEVEL_VOTES 9
 #define MUPDATE_LEVEL_REASONS 9
+#define MUPDATE_LEVEL_RENAMES 9
 
 /* Told without being asked; NULL where not wanted. Bytes are lent during the call. */
 struct mupdate_client_events {

@@ -45,6 +45,11 @@ void dir_accounts_submitting(struct directory *d, const struct dir_change *c);
 /* A job was refused, so the server will rename the INBOX FROM to TO itself, or delete it if TO is empty. */
 void dir_accounts_expect(struct directory *d, struct bytes from, struct bytes to);
 
+/* The commands for the rename of a shared folder (folder_rename.h). */
+void dir_rename_begin(struct dir_session *s, const struct mupdate_line *line);
+void dir_rename_done(struct dir_session *s, const struct mupdate_line *line);
+void dir_rename_cancel(struct dir_session *s, const struct mupdate_line *line);
+
 /* Append the daemons that accounts wait for, or that ignore them, to the status. */
 void dir_accounts_daemons_json(struct directory *d, struct buffer *to);
 /* Append the missing accounts to the status. Any thread. */

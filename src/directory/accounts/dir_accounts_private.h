@@ -130,6 +130,10 @@ void inboxes_fini(struct dir_accounts *a);
 /* S may create the INBOX of USER by all other rules. The results are those of dir_accounts_admit(). */
 enum admission seats_admit(struct dir_session *s, struct registry_txn *t, struct bytes user, const char **refusal_r);
 
+/* dir_renames.c */
+/* Whether S may reserve NAME, which is not an INBOX. The results are those of dir_accounts_admit(). */
+enum admission renames_admit(const struct dir_session *s, struct bytes name, const char **refusal_r);
+
 /* dir_contests.c */
 /* C is a refused write of an INBOX. */
 void contests_note_refusal(struct dir_accounts *a, const struct dir_change *c);

@@ -1,4 +1,4 @@
-/* dir_admission.c - the commands that accounts can delay or refuse: joining, and claiming an INBOX. */
+/* dir_admission.c - the commands that accounts can delay or refuse: joining, and claiming a name. */
 #include "account_history.h"
 #include "dir_accounts_private.h"
 #include "job_log.h"
@@ -179,6 +179,8 @@ enum admission dir_accounts_admit(struct dir_session *s, const struct mupdate_li
 	if (a->are_kept && (bytes_equal_str(line->word, "RESERVE") || bytes_equal_str(line->word, "ACTIVATE")) &&
 	    job_is_inbox(line->args[0]))
 		return admit_inbox(a, s, line, refusal_r);
+	if (bytes_equal_str(line->word, "RESERVE"))
+		return renames_admit(s, line->args[0], refusal_r);
 	if (a->are_kept && !accounts_are_ready(a) && !s->follows_registry && bytes_equal_str(line->word, "XUSER") &&
 	    !has_waited(s, COMMAND_PATIENCE_MS)) {
 		accounts_hold(a, s);

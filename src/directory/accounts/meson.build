@@ -11,6 +11,7 @@ layer_sources += files(
   'dir_job_sync.c',
   'dir_lost_moves.c',
   'dir_purges.c',
+  'dir_renames.c',
   'dir_scan_note.c',
   'dir_seats.c',
   'dir_site.c',

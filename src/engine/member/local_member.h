@@ -175,6 +175,11 @@ enum member_directory_verb {
 	                     target: while it is missing the source keeps its copy, in case that the directory is lost
 	                   */
 
+	/* The rename of the shared folder NAME to ACL (folder_rename.h). They succeed if the directory is too old. */
+	MEMBER_RENAME_BEGIN,
+	MEMBER_RENAME_DONE,
+	MEMBER_RENAME_CANCEL, /* ACL: the version of the rename's record */
+
 	/* A move (docs/internals/directory.md "Users who move"). NAME is the job's FROM; ACL, but for the first, its
 	 * id. A source that speaks for Cyrus has in OPTIONS the location for COMMIT, and the server for USER_DONE. */
 	MEMBER_MOVE,        /* begin one, of all that is at and below NAME, to the server ACL; OPTIONS: `request`, or
@@ -215,6 +220,7 @@ void member_compare(struct local_member *m);
  * thread; counted, so each begin has its end. */
 void member_name_begin(struct local_member *m, struct bytes name);
 void member_name_end(struct local_member *m, struct bytes name);
+bool member_name_is_in_use(struct local_member *m, struct bytes name);
 
 /* Append members of a JSON object: a partition's ("epoch":..., ...); of the array "problems", of all. Prometheus lines.
  * Any thread.

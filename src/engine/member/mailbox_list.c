@@ -290,18 +290,24 @@ void member_name_end(struct local_member *m, struct bytes name)
 	(void)pthread_mutex_unlock(&l->lock);
 }
 
-static bool is_held_or_in_use(struct local_member *m, struct bytes name)
+bool member_name_is_in_use(struct local_member *m, struct bytes name)
 {
-	const struct member_events *events = m->o.events;
 	struct mailbox_list *l = m->mailboxes;
 	bool busy;
 
-	if (events->is_held != NULL && events->is_held(m->o.arg, name))
-		return true;
 	(void)pthread_mutex_lock(&l->lock);
 	busy = map_get(&l->busy_names, name) != NULL;
 	(void)pthread_mutex_unlock(&l->lock);
 	return busy;
+}
+
+static bool is_held_or_in_use(struct local_member *m, struct bytes name)
+{
+	const struct member_events *events = m->o.events;
+
+	if (events->is_held != NULL && events->is_held(m->o.arg, name))
+		return true;
+	return member_name_is_in_use(m, name);
 }
 
 bool mailbox_list_is_busy(struct local_member *m, struct bytes name)

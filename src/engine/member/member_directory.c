@@ -181,6 +181,9 @@ static const struct said {
 	[MEMBER_BELOW] = { "XBELOW", 2, 2 },
 	[MEMBER_USER] = { "XUSER", 3, MUPDATE_LEVEL_JOBS },
 	[MEMBER_USER_DONE] = { "XUSERDONE", 3, 0 },
+	[MEMBER_RENAME_BEGIN] = { "XRENAME", 2, MUPDATE_LEVEL_RENAMES },
+	[MEMBER_RENAME_DONE] = { "XRENAMEDONE", 2, MUPDATE_LEVEL_RENAMES },
+	[MEMBER_RENAME_CANCEL] = { "XRENAMECANCEL", 2, MUPDATE_LEVEL_RENAMES },
 	[MEMBER_MOVE] = { "XUSER", 3, MUPDATE_LEVEL_MOVES },
 	[MEMBER_MOVE_STATE] = { "XUSERSTATE", 5, MUPDATE_LEVEL_MOVES },
 	[MEMBER_MOVE_COMMIT] = { "XUSERMOVED", 5, MUPDATE_LEVEL_MOVES },
@@ -242,12 +245,21 @@ static void fill_args(const struct member_directory_request *r, struct bytes arg
 	case MEMBER_DEACTIVATE:
 		args[1] = r->options.n > 0 ? r->options : location_to_tell(r);
 		break;
+	case MEMBER_RENAME_BEGIN:
+	case MEMBER_RENAME_DONE:
+	case MEMBER_RENAME_CANCEL:
+		break;
 	case MEMBER_MOVE_CANCEL:
 		break; /* for no server: only a move that has not been made is given up */
 	default:
 		args[1] = location_to_tell(r);
 		args[2] = r->acl;
 	}
+}
+
+static bool is_optional_verb(enum member_directory_verb verb)
+{
+	return verb == MEMBER_BELOW || (verb >= MEMBER_RENAME_BEGIN && verb <= MEMBER_RENAME_CANCEL);
 }
 
 static void send_command(void *arg)
@@ -265,7 +277,7 @@ static void send_command(void *arg)
 		                 BYTES_LIT(""));
 		return;
 	}
-	if (r->verb == MEMBER_BELOW && level < how->level) {
+	if (is_optional_verb(r->verb) && level < how->level) {
 		command_answered(r, MUPDATE_OUTCOME_OK, BYTES_LIT("not known"));
 		return;
 	}

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "folder_rename.h"
 #include "location.h"
 #include "log.h"
 #include "placement.h"
@@ -174,6 +175,15 @@ void mailbox_op_delete(struct mailbox_op *op, const struct bytes *names, size_t 
 		op->remove[i].name = mine[i];
 }
 
+/* OP has room for it. Only a shared folder can have aliases. */
+static void add_rename(struct mailbox_op *op, const struct rename_pair *pair)
+{
+	size_t offset;
+
+	if (names_owner_level(pair->from, &offset).n == 0 && !names_is_deleted(pair->from, NULL, NULL))
+		op->rename[op->rename_count++] = (struct op_name){ copy(op, pair->from), copy(op, pair->to) };
+}
+
 void mailbox_op_rename(struct mailbox_op *op, const struct rename_pair *pairs, const struct bytes *acls, size_t count)
 {
 	struct rename_pair *mine = arena_array(&op->arena, count, sizeof(*mine));
@@ -181,12 +191,14 @@ void mailbox_op_rename(struct mailbox_op *op, const struct rename_pair *pairs, c
 	set_names(op, &op->reserve, &op->reserve_count, count);
 	set_names(op, &op->activate, &op->activate_count, count);
 	op->remove = arena_array(&op->arena, count, sizeof(*op->remove));
+	op->rename = arena_array(&op->arena, count, sizeof(*op->rename));
 	for (size_t i = 0; i < count; i++) {
 		mine[i] = (struct rename_pair){ copy(op, pairs[i].from), copy(op, pairs[i].to) };
 		op->reserve[i] = op->activate[i] = (struct op_name){ mine[i].to, copy(op, acls[i]) };
 		/* The directory does not know those that were deleted. */
 		if (!names_is_deleted(mine[i].from, NULL, NULL))
 			op->remove[op->remove_count++].name = mine[i].from;
+		add_rename(op, &mine[i]);
 	}
 	(void)place_with(op, pairs[0].from);
 	set_intents(op, 1, INTENT_RENAME)->rename = (struct intent_rename){ mine, count };
@@ -220,14 +232,19 @@ void mailbox_op_repeat(struct mailbox_op *op, struct store_view *v, const struct
 	set_intents(op, 1, INTENT_DELETE)->only_repeats = true;
 	op->activate = arena_array(&op->arena, count, sizeof(*op->activate));
 	op->remove = arena_array(&op->arena, count, sizeof(*op->remove));
+	op->rename = arena_array(&op->arena, count, sizeof(*op->rename));
 	for (size_t i = 0; i < count; i++) {
 		const struct rename_pair *p = &pairs[i];
+		const bool has_new_name = p->to.n > 0 && store_view_mailbox(v, p->to, &m, NULL) == STORE_OK;
 
-		if (p->to.n > 0 && store_view_mailbox(v, p->to, &m, NULL) == STORE_OK)
+		if (has_new_name)
 			op->activate[op->activate_count++] = (struct op_name){ copy(op, p->to), copy(op, m.acl) };
-		if (p->from.n > 0 && store_view_mailbox(v, p->from, &m, NULL) == STORE_NO_MAILBOX &&
-		    !names_is_deleted(p->from, NULL, NULL))
-			op->remove[op->remove_count++].name = copy(op, p->from);
+		if (p->from.n == 0 || store_view_mailbox(v, p->from, &m, NULL) != STORE_NO_MAILBOX ||
+		    names_is_deleted(p->from, NULL, NULL))
+			continue;
+		op->remove[op->remove_count++].name = copy(op, p->from);
+		if (has_new_name)
+			add_rename(op, p);
 	}
 }
 
@@ -317,6 +334,21 @@ static void note_failed_activation(struct mailbox_op *op)
 	op->at = 0;
 }
 
+/* Nothing is committed. The first RESERVED names may have been reserved. */
+static void undo_reservations(struct mailbox_op *op, size_t reserved)
+{
+	const struct bytes text = bytes_of(op->directory.text);
+
+	op->result = STORE_CONFLICT;
+	op->is_deposed = op->directory.is_not_master;
+	op->strands_alias = bytes_starts(text, BYTES_LIT(FOLDER_RENAME_STRANDS));
+	if (bytes_starts(text, BYTES_LIT(IN_USE)))
+		op->in_use = arena_printf(&op->arena, "%s", op->directory.text + sizeof(IN_USE) - 1);
+	op->reserved = reserved;
+	op->phase = OP_UNDO;
+	op->at = 0;
+}
+
 static void directory_answered(void *arg)
 {
 	struct mailbox_op *op = arg;
@@ -324,25 +356,26 @@ static void directory_answered(void *arg)
 
 	timer_free(&op->timer);
 	if (op->directory.is_not_master && op->operation.number != 0 &&
-	    (op->phase == OP_ACTIVATE || op->phase == OP_REMOVE)) {
+	    (op->phase == OP_ACTIVATE || op->phase == OP_RENAME_DONE || op->phase == OP_REMOVE)) {
 		leave_to_next_master(op);
 		return;
 	}
 	switch (op->phase) {
 	case OP_RESERVE:
 		if (outcome != MUPDATE_OUTCOME_OK) {
-			op->result = STORE_CONFLICT;
-			op->is_deposed = op->directory.is_not_master;
 			note_directory_failure(op);
-			if (bytes_starts(bytes_of(op->directory.text), BYTES_LIT(IN_USE)))
-				op->in_use = arena_printf(&op->arena, "%s", op->directory.text + sizeof(IN_USE) - 1);
-			op->reserved = op->at + (size_t)op->is_unreachable;
-			op->phase = OP_UNDO;
-			op->at = 0;
+			undo_reservations(op, op->at + (size_t)op->is_unreachable);
 			break;
 		}
 		mupdate_read_slot(bytes_of(op->directory.text), &op->slot, &op->slot_count);
 		op->reserved = ++op->at;
+		break;
+	case OP_RENAME_BEGIN:
+		op->at++;
+		if (outcome != MUPDATE_OUTCOME_OK) {
+			note_directory_failure(op);
+			undo_reservations(op, op->reserve_count);
+		}
 		break;
 	case OP_ACTIVATE:
 		op->at++;
@@ -354,6 +387,7 @@ static void directory_answered(void *arg)
 			note_untold_change(op);
 		op->at++;
 		break;
+	case OP_RENAME_DONE: /* open_renames.c repeats it after a failure */
 	case OP_UNDO:
 		op->at++;
 		break;
@@ -445,6 +479,13 @@ static void advance_op(struct mailbox_op *op)
 				call(op, MEMBER_RESERVE, &op->reserve[op->at]);
 				return;
 			}
+			op->phase = OP_RENAME_BEGIN;
+			break;
+		case OP_RENAME_BEGIN:
+			if (op->at < op->rename_count && !is_repetition(op) && !op->is_late) {
+				call(op, MEMBER_RENAME_BEGIN, &op->rename[op->at]);
+				return;
+			}
 			op->phase = op->is_late ? OP_UNDO : OP_COMMIT;
 			break;
 		case OP_COMMIT:
@@ -457,6 +498,13 @@ static void advance_op(struct mailbox_op *op)
 		case OP_ACTIVATE:
 			if (op->at < op->activate_count) {
 				call(op, MEMBER_ACTIVATE, &op->activate[op->at]);
+				return;
+			}
+			op->phase = OP_RENAME_DONE;
+			break;
+		case OP_RENAME_DONE:
+			if (op->at < op->rename_count) {
+				call(op, MEMBER_RENAME_DONE, &op->rename[op->at]);
 				return;
 			}
 			op->phase = OP_REMOVE;
@@ -537,6 +585,9 @@ bool mailbox_op_succeeded(const struct mailbox_op *op, struct mail_error *e)
 		return true;
 	if (op->is_deposed)
 		return mail_store_succeeded(STORE_NOT_MASTER, e);
+	if (op->strands_alias)
+		return mail_fail(e, MAIL_CANNOT,
+		                 "a folder that receives an alias's mail must remain a shared folder of its domain");
 	if (op->is_refused && op->in_use != NULL)
 		return mail_fail(e, MAIL_IN_USE, "%s", op->in_use);
 	if (op->is_refused)

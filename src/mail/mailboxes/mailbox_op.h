@@ -2,7 +2,8 @@
  *
  * Steps, each for all names before the next: RESERVE the new names, commit the intents, ACTIVATE, DELETE what is no
  * more. It goes through to its end even if the session that asked is gone, so that directory and journal agree; what
- * the directory could not be told is repaired by the member's comparison. On the loop of the client. */
+ * the directory could not be told is repaired by the member's comparison. The rename of a shared folder is also
+ * reported before the commit and after ACTIVATE, for its aliases (folder_rename.h). On the loop of the client. */
 #ifndef ROOST_MAIL_MAILBOXES_MAILBOX_OP_H
 #define ROOST_MAIL_MAILBOXES_MAILBOX_OP_H
 
@@ -27,6 +28,7 @@ struct mailbox_op {
 	bool is_unstored;   /* with is_unreachable: the directory has answered, but could not make the change */
 	bool is_late;       /* with is_unreachable: it has yet to answer, so the outcome is not known */
 	const char *in_use; /* with is_refused: why the name cannot be had now; NULL: it is another's */
+	bool strands_alias; /* a folder's aliases cannot follow it to its new name */
 	bool is_deposed;    /* with is_refused: because this member is not the master on record; nothing was
 	                       done, or it is to be sent again under its id */
 	bool had_no_effect; /* with STORE_NOT_MASTER and STORE_FAILED */
@@ -46,6 +48,8 @@ struct mailbox_op {
 		struct bytes name, acl;
 	} * reserve, *activate, *remove;
 	size_t reserve_count, activate_count, remove_count;
+	struct op_name *rename; /* shared folders, with the new name in ACL */
+	size_t rename_count;
 	struct intent *intents;
 	size_t intent_count;
 	const struct intent_origin *origin; /* in the arena */
@@ -54,7 +58,17 @@ struct mailbox_op {
 	bool must_activate;    /* CREATE: it fails unless the directory confirms it */
 	bool needs_comparison; /* the directory may lack a committed change */
 	bool takes_existing;   /* what is there already is as good as made */
-	enum { OP_RESERVE, OP_COMMIT, OP_ACTIVATE, OP_REMOVE, OP_UNDO_COMMIT, OP_UNDO, OP_END } phase;
+	enum {
+		OP_RESERVE,
+		OP_RENAME_BEGIN,
+		OP_COMMIT,
+		OP_ACTIVATE,
+		OP_RENAME_DONE,
+		OP_REMOVE,
+		OP_UNDO_COMMIT,
+		OP_UNDO,
+		OP_END
+	} phase;
 	size_t at;
 	size_t reserved;
 	struct move_gate_pass pass;

@@ -131,9 +131,12 @@ def test_alias_stays_with_its_folder(m):
     m.roost("folder", "delete", "Desk/In")
 
     with m.imap("admin", member=m.front) as admin:
-        assert admin.rename("Office/In", "Office/in")[0] == "OK"
+        assert admin.rename("Office/In", "Office/Post")[0] == "OK"
+        m.wait_for_frontend()
+        assert m.copies(m.send("in@other.test")[0], "Office/Post") == 1
+        assert admin.delete("Office/Post")[0] == admin.create("Office/post")[0] == "OK"
     assert m.codes("in@other.test") == [451], "a folder with a similar name does not get the mail"
-    m.alias("remove", "in@other.test", "--folder", "Office/In")
+    m.alias("remove", "in@other.test", "--folder", "Office/Post")
     m.roost("folder", "delete", "--recursive", "Office")
 
 

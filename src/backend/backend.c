@@ -329,6 +329,20 @@ static void on_loop_hangs(void *arg)
 	ending_begin(&why);
 }
 
+/* Frontends move no role for the few users who may need this pool. */
+static void on_pool_hangs(void *arg, const char *name)
+{
+	struct backend *b = arg;
+	const struct local_member *d = atomic_load(&b->local_member);
+	struct fault why;
+
+	log_event(LOG_ERROR, "backend.pool.hangs", LOG_STR("pool", name));
+	if (b->role->is_stopping || d == NULL || !member_has_successor(d))
+		return;
+	(void)fault_set(&why, FAULT_OPERATOR, "the threads of %s do not run: another member takes over", name);
+	ending_begin(&why);
+}
+
 /* A fault in the program, not in the disk. The abort names the command, so the next master does not get it. */
 static bool on_loop_spins(void *arg)
 {
@@ -363,6 +377,7 @@ static void started(void *arg)
 		.spins = on_loop_spins,
 		.spin_ms = SPIN_MS,
 		.lags = on_loop_lags,
+		.pool_hangs = on_pool_hangs,
 		.may_be_late = is_only_member,
 	};
 	struct backend *b = arg;

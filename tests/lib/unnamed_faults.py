@@ -180,8 +180,6 @@ def terms(cluster):
 
 def endure(fault, must_serve, cluster, clients, names):
     """Returns a description of the result."""
-    for client in clients:  # One user's trouble moves no role, so all need the pool that stalls.
-        client.is_demanding = client.user == USERS[-1] or "user-pool" in fault
     before = len(schedule.fired())
     schedule.extend(1000)
     with schedule.faults(replace_all(fault, names.items())), working(cluster, clients):

@@ -21,6 +21,7 @@
 #include "loop_beat.h"
 #include "metric.h"
 #include "peer_link.h"
+#include "pool.h"
 #include "registry_link.h"
 #include "registry_sync.h"
 #include "reload_state.h"
@@ -157,6 +158,14 @@ static void mupdate_addresses_json(const struct role *r, struct buffer *to)
 	json_key_u64(to, "mupdate_addresses", count);
 }
 
+static void stalled_pool_json(struct buffer *to)
+{
+	const char *name = pool_find_stalled();
+
+	if (name != NULL)
+		json_key_string(to, "stalled_pool", bytes_of(name));
+}
+
 void role_facts_json(struct role *r, struct buffer *to)
 {
 	json_key_string(to, "version", bytes_of(roost_version));
@@ -184,6 +193,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 	if (registry_sync_is_ahead())
 		json_key_bool(to, "registry_ahead", true);
 	runner_status_json(to);
+	stalled_pool_json(to);
 	audit_events_json(to);
 	damaged_files_json(to);
 	role_crashes_json(to);

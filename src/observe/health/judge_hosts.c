@@ -312,6 +312,16 @@ static void judge_background_jobs(struct health *h, struct health_daemon *d)
 		health_blame(h, d, HEALTH_WARNING, PROBLEM_background_delayed, text, advice);
 }
 
+static void judge_pools(struct health *h, struct health_daemon *d)
+{
+	const char *pool = json_get_text(d->page, "stalled_pool");
+
+	if (pool[0] != '\0')
+		health_blame(h, d, HEALTH_CRITICAL, PROBLEM_pool_stalled,
+		             health_say(h, "The jobs in the %s of %s make no progress", pool, health_name(h, d)),
+		             "Check the disks and the load of its host. If they are in order, restart the daemon.");
+}
+
 void judge_process(struct health *h, struct health_daemon *d)
 {
 	judge_ports(h, d);
@@ -323,6 +333,7 @@ void judge_process(struct health *h, struct health_daemon *d)
 	judge_push_services(h, d);
 	judge_registry(h, d);
 	judge_background_jobs(h, d);
+	judge_pools(h, d);
 }
 
 static void judge_host(struct health *h, struct health_daemon *d)

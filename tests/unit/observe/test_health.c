@@ -533,6 +533,7 @@ static const struct row {
 	  { SAYS("a1", "'delayed_jobs':{'renewal':'no space','odd':1,'move-purge':'failed'}") },
 	  "w background_delayed a;",
 	  "work: renewal (no space), move-purge (failed)" },
+	{ "stalled pool", { SAYS("a1", "'stalled_pool':'user-pool'") }, "c pool_stalled a1;", "user-pool of a1" },
 	{ "new filter", { SAYS("a1", "'learning_filters':'f1'") }, "n filter_learning a;", "" },
 	{ "learner", { SAYS("a1", "'learner_failure':'f1: it is down'") }, "w learner_failing a;", "f1: it is down" },
 	{ "other types",

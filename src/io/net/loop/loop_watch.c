@@ -12,6 +12,7 @@
 #include "clock.h"
 #include "loop_beat.h"
 #include "loop_private.h"
+#include "pool.h"
 
 #define LOOKS 10
 #define RELAXED_LOOKS (LOOKS / 2) /* that one look replaces */
@@ -31,6 +32,7 @@ struct loop_watch {
 	struct watched *of;
 	struct timer *timer;
 	uint64_t look_ms;
+	unsigned pool_looks; /* in a row that have found a hung pool */
 	bool is_relaxed;
 	const struct loop_watch_events *events;
 	void *arg;
@@ -54,6 +56,17 @@ static uint64_t take_cpu_ns(struct watched *l, pthread_t thread)
 	if (pthread_getcpuclockid(thread, &clock) == 0 && clock_gettime(clock, &now) == 0)
 		l->cpu_ns = (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
 	return l->cpu_ns - before;
+}
+
+/* The first look does not count, because the process may have been frozen until now. */
+static void look_at_pools(struct loop_watch *w)
+{
+	const char *name = pool_find_hung();
+
+	if (name == NULL)
+		w->pool_looks = 0;
+	else if (w->pool_looks++ % LOOKS == 1)
+		w->events->pool_hangs(w->arg, name);
 }
 
 static void look(void *arg)
@@ -98,6 +111,8 @@ static void look(void *arg)
 		w->events->lags(w->arg);
 	if (hangs)
 		w->events->hangs(w->arg);
+	if (w->events->pool_hangs != NULL)
+		look_at_pools(w);
 }
 
 struct loop_watch *loop_watch_new(struct loop *home, const struct loops *loops, uint64_t patience_ms,

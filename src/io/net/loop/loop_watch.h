@@ -15,6 +15,8 @@ struct loop_watch_events {
 	uint64_t spin_ms;
 	/* Optional. A loop has needed 200 ms or more to receive the watch's last message. */
 	loop_fn *lags;
+	/* Optional. The threads of the pool NAME do not run (pool_find_hung()). Repeated while that lasts. */
+	void (*pool_hangs)(void *arg, const char *name);
 	/* Optional. True: a report would only be logged, so it may come half the patience later. */
 	bool (*may_be_late)(void *arg);
 };

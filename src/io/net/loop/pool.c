@@ -1,9 +1,11 @@
 /* pool.c - fair queues for computing, disks and the archive. Threads are started as they are needed, and stay. */
 #include "pool.h"
 
+#include <stdatomic.h>
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "clock.h"
 #include "completion.h"
 #include "cpu_time.h"
 #include "fair_load.h"
@@ -17,6 +19,8 @@
 #define ARCHIVER_JOBS_PER_NAME 8
 #define TASKS_PER_USER 16
 #define BACKGROUND_TASKS_PER_KIND 32
+#define STALLED_POOL_MS 45000 /* a search may wait 30 s for the converter */
+#define STALLED_JOB_MS 300000 /* the same if no other job waits */
 
 /* Each thread waits alone. A signal to a shared condition variable can block until a thread that was woken earlier has
  * run, which would make an event loop wait for a thread of low priority. */
@@ -25,15 +29,20 @@ struct idle_thread {
 	struct completion woken;
 };
 
-/* LOCK guards the rest, and each job's ITEM and IS_QUEUED. */
+/* LOCK guards the rest, and each job's ITEM and IS_QUEUED. The atomic fields are read without it, because a thread that
+ * hangs may hold it. */
 struct pool {
 	const char *thread_name;
 	size_t threads_per_user; /* 0: it depends on the number of cores */
 	bool is_bulk, is_greedy;
+	bool has_short_jobs; /* they wait for no commit, archive or other job */
 	pthread_mutex_t lock;
 	struct idle_thread *idle; /* on their own stacks */
 	struct fair_queue jobs;
-	size_t thread_count, queued_count;
+	size_t thread_count;
+	atomic_size_t queued_count;
+	_Atomic uint64_t woken_ms;    /* when a thread was woken or started; 0: one has run since then */
+	_Atomic uint64_t progress_ms; /* when a job began or ended last; 0: none is running */
 };
 
 struct pool_job {
@@ -48,8 +57,8 @@ struct pool_job {
 
 #define POOL_INIT(name) .thread_name = (name), .lock = PTHREAD_MUTEX_INITIALIZER
 
-static struct pool work_pool = { POOL_INIT("user-pool"), .is_bulk = true };
-static struct pool read_pool = { POOL_INIT("read-pool"), .threads_per_user = READS_PER_USER };
+static struct pool work_pool = { POOL_INIT("user-pool"), .is_bulk = true, .has_short_jobs = true };
+static struct pool read_pool = { POOL_INIT("read-pool"), .threads_per_user = READS_PER_USER, .has_short_jobs = true };
 static struct pool archive_pool = { POOL_INIT("archive-pool"), .threads_per_user = READS_PER_USER };
 static struct pool archiver_pool = { POOL_INIT("archiver"), .threads_per_user = ARCHIVER_JOBS_PER_NAME,
 	                             .is_bulk = true };
@@ -62,6 +71,9 @@ static struct pool *const pool_of_class[] = {
 	[POOL_ARCHIVE] = &archive_pool, [POOL_ARCHIVER] = &archiver_pool,     [POOL_TASK] = &task_pool,
 	[POOL_CALL] = &task_pool,       [POOL_BACKGROUND] = &background_pool,
 };
+
+/* No user waits for the archiver, and a busy host is meant to starve the greedy pool. */
+static struct pool *const watched_pools[] = { &work_pool, &read_pool, &archive_pool, &task_pool, &background_pool };
 
 static void finish_job(void *arg)
 {
@@ -82,6 +94,13 @@ static void call_job(void *arg)
 		fair_load_note_cost(fair_domain_of(job->key), cpu_time_of_thread_ns() - before_ns);
 }
 
+/* With the lock. */
+static void expect_thread(struct pool *p)
+{
+	if (p->woken_ms == 0)
+		p->woken_ms = clock_mono_ms();
+}
+
 /* With the lock. The caller passes the result, which may be NULL, to wake_thread(). */
 static struct idle_thread *take_thread_for_job(struct pool *p)
 {
@@ -90,6 +109,7 @@ static struct idle_thread *take_thread_for_job(struct pool *p)
 	if (t == NULL || !fair_queue_is_ready(&p->jobs))
 		return NULL;
 	p->idle = t->next;
+	expect_thread(p);
 	return t;
 }
 
@@ -118,6 +138,7 @@ static void run_job(struct pool_job *job)
 
 	job->is_queued = false;
 	p->queued_count--;
+	p->progress_ms = clock_mono_ms();
 	/* The end of one job can bring several domains within their limits. */
 	helper = p->jobs.domains.n > 1 ? take_thread_for_job(p) : NULL;
 	(void)pthread_mutex_unlock(&p->lock);
@@ -128,6 +149,7 @@ static void run_job(struct pool_job *job)
 	(void)pthread_mutex_unlock(&p->lock);
 	loop_post(job->loop, finish_job, job);
 	(void)pthread_mutex_lock(&p->lock);
+	p->progress_ms = p->jobs.active > 0 ? clock_mono_ms() : 0;
 }
 
 static void *pool_main(void *arg)
@@ -141,6 +163,7 @@ static void *pool_main(void *arg)
 	for (;;) {
 		struct fair_item *item = fair_queue_take(&p->jobs);
 
+		p->woken_ms = 0;
 		if (item != NULL)
 			run_job(LIST_OBJECT(item, struct pool_job, item));
 		else
@@ -156,8 +179,10 @@ static void add_thread_if_needed(struct pool *p)
 	const size_t max = limits->shared + (p->jobs.domains.n > 1 ? limits->reserve + limits->for_operator : 0);
 
 	if (p->thread_count < p->jobs.active + p->queued_count && p->thread_count < max &&
-	    thread_start(NULL, p->thread_name, pool_main, p, NULL))
+	    thread_start(NULL, p->thread_name, pool_main, p, NULL)) {
 		p->thread_count++;
+		expect_thread(p);
+	}
 }
 
 static size_t workers_per_user(void)
@@ -257,4 +282,43 @@ void pool_cancel(struct pool_job *job)
 	(void)pthread_mutex_unlock(&p->lock);
 	if (was_queued)
 		loop_post(job->loop, finish_job, job);
+}
+
+/* SINCE_MS is 0 or a time. */
+static bool has_lasted(uint64_t since_ms, uint64_t duration_ms)
+{
+	return since_ms != 0 && clock_mono_ms() >= since_ms + duration_ms;
+}
+
+static bool is_pool_hung(const struct pool *p)
+{
+	return has_lasted(p->woken_ms, STALLED_POOL_MS);
+}
+
+static bool is_pool_stalled(const struct pool *p)
+{
+	if (is_pool_hung(p))
+		return true;
+	if (!p->has_short_jobs)
+		return false;
+	return has_lasted(p->progress_ms, p->queued_count > 0 ? STALLED_POOL_MS : STALLED_JOB_MS);
+}
+
+static const char *find_pool(bool (*matches)(const struct pool *p))
+{
+	for (size_t i = 0; i < sizeof(watched_pools) / sizeof(watched_pools[0]); i++) {
+		if (matches(watched_pools[i]))
+			return watched_pools[i]->thread_name;
+	}
+	return NULL;
+}
+
+const char *pool_find_hung(void)
+{
+	return find_pool(is_pool_hung);
+}
+
+const char *pool_find_stalled(void)
+{
+	return find_pool(is_pool_stalled);
 }

@@ -36,4 +36,12 @@ struct pool_job *pool_run(struct loop *l, enum pool_class class, struct bytes us
 /* Skip FN unless it has begun. DONE is still called, never from within this call. On the job's loop. */
 void pool_cancel(struct pool_job *job);
 
+/* These return the static name of a pool, or NULL. They never wait. Any thread. */
+
+/* A thread of the pool was woken 45 s ago, and none has looked for a job since. Slow jobs cannot cause that. */
+const char *pool_find_hung(void);
+/* The pool is hung, or its jobs should be short, and none has begun or ended for 45 s while others wait, or else for
+ * five minutes. The cause may be an input or a disk. */
+const char *pool_find_stalled(void);
+
 #endif

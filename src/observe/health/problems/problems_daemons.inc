@@ -25,6 +25,10 @@ PROBLEM(background_delayed, AS_WARNING, USERS_PERHAPS,
 	"Background work of {} is delayed", "Background work of {} runs again",
 	"A background job has been failing for a minute, or stalled for five. The reasons are in `delayed_jobs`.")
 
+PROBLEM(pool_stalled, AS_CRITICAL, USERS_SOME | MAIL_DELAYED,
+	"Threads of {} make no progress", "Threads of {} make progress again",
+	"A [pool of threads](cluster.md#hangs) has stalled, so large messages, searches or scripts may wait.")
+
 PROBLEM(daemon_unlisted, AS_WARNING, USERS_PERHAPS | MAIL_DELAYED,
 	"{} refuses a daemon at an unlisted address", "{} no longer refuses a daemon",
 	"Within five minutes, a daemon's account was refused from outside "

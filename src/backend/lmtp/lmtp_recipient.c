@@ -1,6 +1,7 @@
 /* lmtp_recipient.c - one recipient: routed, looked at for quota, and given an INBOX where one is to be made. */
 #include "lmtp_recipient.h"
 
+#include "account_address.h"
 #include "clock.h"
 #include "filter.h"
 #include "holds.h"
@@ -9,6 +10,7 @@
 #include "log.h"
 #include "missing.h"
 #include "outbox_job.h"
+#include "registry.h"
 #include "scripts.h"
 #include "store_view.h"
 #include "user_rules.h"
@@ -56,6 +58,30 @@ static bool is_inbox_expected(const struct backend *b, struct bytes address)
 	return is_expected;
 }
 
+/* Whether the alias has followed its folder to another name since the frontend has looked, so that R's mailbox is a
+ * new folder of the old name. */
+static bool has_alias_left_folder(const struct backend *b, const struct lmtp_recipient *r)
+{
+	struct arena a = { 0 };
+	struct address_targets targets = { .arena = &a };
+	struct registry_txn *t;
+	size_t offset;
+	bool has_left;
+
+	if (r->alias.n == 0 || names_owner_level(r->mailbox, &offset).n > 0)
+		return false;
+	t = registry_read();
+	(void)account_alias_targets(t, b->cfg, r->alias, &targets);
+	registry_end(&t);
+	has_left = address_targets_count(&targets, TARGET_FOLDER) > 0;
+	for (size_t i = 0; i < targets.count; i++) {
+		if (targets.at[i].kind == TARGET_FOLDER && bytes_equal_str(r->mailbox, targets.at[i].value))
+			has_left = false;
+	}
+	arena_fini(&a);
+	return has_left;
+}
+
 const char *lmtp_recipient_find(struct client *c, struct bytes address, uint64_t size, struct arena *a,
                                 struct lmtp_recipient *r, bool *is_unknown_r, enum cause *cause_r)
 {
@@ -84,6 +110,10 @@ const char *lmtp_recipient_find(struct client *c, struct bytes address, uint64_t
 	if (result == STORE_NO_MAILBOX && is_inbox_expected(b, address)) {
 		*cause_r = CAUSE_NOT_READY;
 		return "451 4.3.0 the mailbox is not ready, try again later";
+	}
+	if (result == STORE_OK && has_alias_left_folder(b, r)) {
+		*cause_r = CAUSE_NOT_READY;
+		return "451 4.3.0 a shared folder of this alias has been renamed, try again later";
 	}
 	*is_unknown_r = result == STORE_NO_MAILBOX;
 	if (result == STORE_NO_MAILBOX)

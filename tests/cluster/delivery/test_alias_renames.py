@@ -95,8 +95,7 @@ def test_a_new_folder_takes_the_old_name(m):
     d.check_delivery(f"{d.old}/Post", f"{d.old}/In")
 
 
-@pytest.mark.parametrize("is_reused", [False, pytest.param(True, marks=pytest.mark.known_fault(
-    "A message goes to the new folder if that takes the old name between its RCPT and its DATA."))])
+@pytest.mark.parametrize("is_reused", [False, True])
 def test_a_rename_between_rcpt_and_data(m, is_reused):
     d = Desk(m)
     message = b"Message-ID: <%d@test>\r\n\r\ntext\r\n" % next(NUMBERS)

@@ -148,6 +148,7 @@ bench-all: deps all
 	@bench/jmap
 	@bench/dav
 	@bench/import
+	@bench/alias
 	@if [ -n "$(MAIL_DIR)" ]; then bench/site --mail "$(MAIL_DIR)"; else echo "bench/site is skipped: it needs real messages in MAIL_DIR"; fi
 
 clean:

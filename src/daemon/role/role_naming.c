@@ -24,7 +24,8 @@ static struct {
 	struct role *role;
 	struct buffer name; /* of this daemon's record */
 	atomic_bool is_published, is_unconfirmed, do_all_know_targets;
-	json_t *inherited; /* the record whose rules the mupdate server uses */
+	json_t *inherited;    /* the record whose rules the mupdate server uses */
+	size_t older_records; /* those without NAMING_KNOWS_TARGETS */
 	bool has_reported;
 } naming;
 
@@ -159,28 +160,40 @@ static bool agrees_with_site(const json_t *site)
 	       json_get_flag(site, NAMING_STRICT) == strict_accounts(naming.role->config);
 }
 
-static bool find_daemon_without_targets(void *found, struct bytes name, const json_t *record)
+struct older_daemons {
+	size_t records, present;
+};
+
+static bool count_daemon_without_targets(void *arg, struct bytes name, const json_t *record)
 {
-	*(bool *)found = !json_get_flag(record, NAMING_KNOWS_TARGETS) && roster_may_have(naming.role->roster, name);
-	return !*(bool *)found;
+	struct older_daemons *older = arg;
+
+	if (!json_get_flag(record, NAMING_KNOWS_TARGETS)) {
+		older->records++;
+		older->present += roster_may_have(naming.role->roster, name);
+	}
+	return true;
 }
 
 /* The record of a removed daemon stays, and only the directory can tell that it is gone. An outage must not change the
- * ids of deliveries, so the last answer holds meanwhile. Returns whether the answer is final. */
+ * ids of deliveries, so the last answer holds meanwhile, unless there is a further record. Returns whether the answer
+ * is final. */
 static bool check_who_knows_targets(struct registry_txn *t)
 {
 	const bool is_roster_complete = roster_is_complete(naming.role->roster);
-	bool has_older = false;
+	struct older_daemons older = { 0 };
 
 	if (on_demand_is_active())
 		return false;
 	if (!accounts_are_kept(t))
 		return true;
-	registry_list(t, NAMING_RECORDS, BYTES_NONE, BYTES_NONE, find_daemon_without_targets, &has_older);
-	if (registry_has_failed(t, NULL) || (has_older && !is_roster_complete))
+	registry_list(t, NAMING_RECORDS, BYTES_NONE, BYTES_NONE, count_daemon_without_targets, &older);
+	if (registry_has_failed(t, NULL))
 		return false;
-	naming.do_all_know_targets = !has_older;
-	return true;
+	if (is_roster_complete || older.records == 0 || older.records > naming.older_records)
+		naming.do_all_know_targets = older.present == 0;
+	naming.older_records = older.records;
+	return is_roster_complete || older.records == 0;
 }
 
 bool role_all_know_targets(void)

@@ -74,7 +74,7 @@
 #define RECHECK_RECORDS "recheck/"
 /* By the first digits of the hash of an INBOX's name: { its other digits: number }. "last" applies to all names. */
 #define RELEASED_RECORDS "released/"
-/* By the hash of "from": { "from": name, "to": name, "server": name, "attempts": number } (folder_rename.h). */
+/* By the hash of "from": { "from": name, "to": name, "server": name, "attempts": number } (open_rename.h). */
 #define RENAMING_RECORDS "renaming/"
 /* By account id: { "vacation": true, "subject", "text", "generated_text": true, "html", "start", "end",
  * "forward": [address...], "no_copy": true }. */

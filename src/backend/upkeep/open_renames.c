@@ -1,8 +1,8 @@
 /* open_renames.c - reports the outcome of each rename of a shared folder that a failure has left open at the directory
- * (folder_rename.h). The store shows the outcome, because no other mailbox can get the old name meanwhile. */
+ * (open_rename.h). The store shows the outcome, because no other mailbox can get the old name meanwhile. */
 #include "arena_grow.h"
 #include "background.h"
-#include "folder_rename.h"
+#include "open_rename.h"
 #include "registry.h"
 
 #define OPEN_RENAMES_RETRY_MS 200

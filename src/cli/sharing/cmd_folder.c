@@ -2,7 +2,7 @@
 #include "cluster.h"
 #include "domain_edit.h"
 #include "folder_aliases.h"
-#include "folder_rename.h"
+#include "open_rename.h"
 #include "page_options.h"
 
 static bool parse_folder(struct folder_admin *f, const char *typed, struct bytes *name_r, struct fault *why)

@@ -45,7 +45,7 @@ void dir_accounts_submitting(struct directory *d, const struct dir_change *c);
 /* A job was refused, so the server will rename the INBOX FROM to TO itself, or delete it if TO is empty. */
 void dir_accounts_expect(struct directory *d, struct bytes from, struct bytes to);
 
-/* The commands for the rename of a shared folder (folder_rename.h). */
+/* The commands for the rename of a shared folder (open_rename.h). */
 void dir_rename_begin(struct dir_session *s, const struct mupdate_line *line);
 void dir_rename_done(struct dir_session *s, const struct mupdate_line *line);
 void dir_rename_cancel(struct dir_session *s, const struct mupdate_line *line);

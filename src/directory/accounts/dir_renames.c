@@ -1,4 +1,4 @@
-/* dir_renames.c - lets aliases follow a shared folder that its server renames (folder_rename.h).
+/* dir_renames.c - lets aliases follow a shared folder that its server renames (open_rename.h).
  *
  * A server may not write aliases, so it reports the rename before and after its commit. A command for a folder without
  * aliases is answered immediately. Otherwise the session waits for the updates of the registry. */
@@ -9,8 +9,8 @@
 #include "chars.h"
 #include "dir_accounts_private.h"
 #include "dir_members.h"
-#include "folder_rename.h"
 #include "location.h"
+#include "open_rename.h"
 #include "record_store.h"
 
 #define RENAME_IS_OPEN "a rename of this folder has not finished, try again later"

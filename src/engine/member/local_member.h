@@ -175,7 +175,7 @@ enum member_directory_verb {
 	                     target: while it is missing the source keeps its copy, in case that the directory is lost
 	                   */
 
-	/* The rename of the shared folder NAME to ACL (folder_rename.h). They succeed if the directory is too old. */
+	/* The rename of the shared folder NAME to ACL (open_rename.h). They succeed if the directory is too old. */
 	MEMBER_RENAME_BEGIN,
 	MEMBER_RENAME_DONE,
 	MEMBER_RENAME_CANCEL, /* ACL: the version of the rename's record */

@@ -8,9 +8,9 @@
 #include <string.h>
 
 #include "alloc.h"
-#include "folder_rename.h"
 #include "location.h"
 #include "log.h"
+#include "open_rename.h"
 #include "placement.h"
 #include "released_texts.h"
 

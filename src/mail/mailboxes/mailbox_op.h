@@ -3,7 +3,7 @@
  * Steps, each for all names before the next: RESERVE the new names, commit the intents, ACTIVATE, DELETE what is no
  * more. It goes through to its end even if the session that asked is gone, so that directory and journal agree; what
  * the directory could not be told is repaired by the member's comparison. The rename of a shared folder is also
- * reported before the commit and after ACTIVATE, for its aliases (folder_rename.h). On the loop of the client. */
+ * reported before the commit and after ACTIVATE, for its aliases (open_rename.h). On the loop of the client. */
 #ifndef ROOST_MAIL_MAILBOXES_MAILBOX_OP_H
 #define ROOST_MAIL_MAILBOXES_MAILBOX_OP_H
 

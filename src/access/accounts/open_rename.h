@@ -1,10 +1,10 @@
-/* folder_rename.h - the record of a rename that the aliases of a shared folder have yet to follow
+/* open_rename.h - the record of a rename that the aliases of a shared folder have yet to follow
  * (docs/internals/directory.md, "Renamed folders").
  *
  * The directory stores it before the folder's master commits the rename, and removes it when a master has reported the
  * outcome. Until then no other mailbox can get the old name. Any thread. */
-#ifndef ROOST_ACCOUNTS_FOLDER_RENAME_H
-#define ROOST_ACCOUNTS_FOLDER_RENAME_H
+#ifndef ROOST_ACCOUNTS_OPEN_RENAME_H
+#define ROOST_ACCOUNTS_OPEN_RENAME_H
 
 #include "registry_txn.h"
 

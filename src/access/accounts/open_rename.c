@@ -1,5 +1,5 @@
-/* folder_rename.c - reads and writes the records of open renames. Their keys are hashes, as names can be too long. */
-#include "folder_rename.h"
+/* open_rename.c - reads and writes the records of open renames. Their keys are hashes, as names can be too long. */
+#include "open_rename.h"
 
 #include <xxhash.h>
 

@@ -89,10 +89,12 @@ def test_a_full_mailbox_waits_and_bounces_alone(site):
         site.add_user(user)
     site.stored(dan, site.deliver(f"{dan}@example.org", body="A long line.\r\n" * 200))
     site.sh(f"roost quota set {dan} 1K; roost alias add {team}@example.org {ann} {dan}")
-    site.put_script(ann, f'require ["envelope", "fileinto", "mailbox"]; if envelope :comparator "i;octet" "to" "{team}+Offer@example.org" {{ fileinto :create "Offers"; }}')
+    site.put_script(ann, f'require ["envelope", "fileinto", "mailbox", "variables"]; if envelope :matches "to" "{team}+*@example.org" {{ fileinto :create "${{1}}s"; }}')
     subject = site.deliver(f"{team}+Offer@example.org")
     assert site.stored(ann, subject)[0] == "Offers"
     [queued] = wait_for(lambda: json.loads(site.sh(f"roost queue list --to {team}+Offer@example.org --state deferred --json"))["messages"], "it is deferred")
+    assert [queued["id"] in site.sh(f"roost queue list --to {to}") for to in (f"{dan}@example.org", f"{dan}@example.com", f"{ann}@example.org")] == [True, False, False]
+    assert "only one of the alias's mailboxes" in queued["recipients"][0]["reason"]
     [address] = [to["address"] for to in queued["recipients"]]
     wait_for(lambda: f"deferred it for {team}+Offer@example.org ({dan})" in site.sh(f"roost trace {subject}@example.net"), "the trace names him")
 

@@ -2,7 +2,9 @@
 #include "address.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <utf8proc.h>
 #include <xxhash.h>
 
 #include "group.h"
@@ -61,6 +63,23 @@ struct bytes address_key(const struct config *config, struct bytes text, struct 
 		names_spell_domain(&names, &key);
 	}
 	return arena_adopt(a, &key);
+}
+
+struct bytes address_fold_case(struct bytes address, struct arena *a)
+{
+	const struct bytes local = address_split(address).local;
+	struct bytes result = address;
+	uint8_t *folded = NULL;
+	ssize_t length;
+
+	if (bytes_is_ascii(local))
+		return address;
+	length = utf8proc_map(local.p, (ssize_t)local.n, &folded, UTF8PROC_CASEFOLD);
+	if (length > 0 && !bytes_equal_nocase(local, bytes_make(folded, (size_t)length)))
+		result = bytes_of(
+			arena_printf(a, "%s%.*s", (const char *)folded, BYTES_FMT(bytes_from(address, local.n))));
+	free(folded);
+	return result;
 }
 
 bool address_domain_is_ours(struct registry_txn *t, const struct config *config, struct bytes domain)

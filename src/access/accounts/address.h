@@ -30,6 +30,9 @@ struct address {
 struct address address_split(struct bytes text);
 /* TEXT as the name of an alias: in lower case and without its detail. A domain is spelled as in users' names. */
 struct bytes address_key(const struct config *config, struct bytes text, struct arena *a);
+/* ADDRESS, in A, with its local part in Unicode's case folding. It is ADDRESS itself if that would only change ASCII
+ * letters. */
+struct bytes address_fold_case(struct bytes address, struct arena *a);
 /* Whether DOMAIN is the default domain or has a record. */
 bool address_domain_is_ours(struct registry_txn *t, const struct config *config, struct bytes domain);
 bool address_has_domain_records(struct registry_txn *t);

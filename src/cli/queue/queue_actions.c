@@ -57,12 +57,28 @@ static bool address_matches(struct bytes filter, struct bytes address)
 	return filter.n == 0 || bytes_equal_nocase(filter, address);
 }
 
-/* A mailbox of an alias also matches the alias. */
+/* The label is a user's name, which lacks the default domain. */
+static bool target_matches(struct bytes filter, const struct target_address *target)
+{
+	const size_t at = bytes_rfind(filter, '@');
+	const struct bytes domain = bytes_from(target->alias, bytes_rfind(target->alias, '@'));
+
+	if (address_matches(filter, target->alias))
+		return true;
+	if (at == filter.n || !bytes_starts_nocase(target->label, bytes_sub(filter, 0, at)))
+		return false;
+	if (target->label.n == at)
+		return bytes_equal_nocase(bytes_from(filter, at), domain);
+	return target->label.p[at] == '_' &&
+	       bytes_equal_nocase(bytes_from(target->label, at + 1), bytes_from(filter, at + 1));
+}
+
+/* A mailbox of an alias also matches the alias, and its user's address. */
 static bool recipient_matches(struct bytes filter, struct bytes recipient)
 {
 	struct target_address target;
 
-	if (target_address_split(recipient, &target) && address_matches(filter, target.alias))
+	if (target_address_split(recipient, &target) && target_matches(filter, &target))
 		return true;
 	return address_matches(filter, recipient);
 }

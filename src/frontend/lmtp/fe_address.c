@@ -226,10 +226,13 @@ static enum fe_address_result resolve_without_alias(struct fe_lookup *l, struct 
 	if (place == LOCATIONS_FAILED)
 		return fe_address_defer(l, "the mailbox is not ready, try again later");
 	real = address_follow_domain(t, l->fe->config, address, &l->arena);
+	/* Postfix folds the case beyond ASCII when it decides whether to accept a recipient, but not afterwards. */
+	if (bytes_equal(real, address) && place == LOCATIONS_NONE && account == NULL)
+		real = address_fold_case(address, &l->arena);
 	if (!bytes_equal(real, address)) {
 		const enum fe_address_result result = resolve_address(l, t, real, depth);
 
-		l->is_direct = false; /* backends know no alias domains */
+		l->is_direct = false; /* backends know neither rule */
 		return result;
 	}
 	if (place == LOCATIONS_UNKNOWN)

@@ -37,12 +37,16 @@ struct fe_recipient *fe_recipients_verdict(struct fe_recipient *first, size_t co
 		if (urgency_of(r) > urgency_of(worst))
 			worst = r;
 	}
-	if (delivered > 0 && delivered < count) {
-		/* The id is added again when the reply is sent. */
-		length = bytes_search(bytes_sub(bytes_of(worst->reply), 0, REASON_MAX), BYTES_LIT(" id="));
+	if (urgency_of(worst) == 0)
+		return worst;
+	/* The id is added again when the reply is sent. */
+	length = bytes_search(bytes_sub(bytes_of(worst->reply), 0, REASON_MAX), BYTES_LIT(" id="));
+	if (delivered > 0)
 		(void)snprintf(worst->reply + length, sizeof(worst->reply) - length,
 		               " (%zu of the alias's %zu mailboxes have the message)", delivered, count);
-	}
+	else if (worst->is_split)
+		(void)snprintf(worst->reply + length, sizeof(worst->reply) - length,
+		               " (this concerns only one of the alias's mailboxes)");
 	return worst;
 }
 

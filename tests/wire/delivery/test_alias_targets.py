@@ -242,6 +242,15 @@ def test_the_released_form_stays_without_the_key(own_murder, name):  # noqa: F81
     assert own_murder.ask("aliases", sales) == "NOTFOUND" and not queued.attempt().waiting and copies(own_murder, queued.text, ann, bob) == [1, 1]
 
 
+def test_capitals_beyond_ascii_find_what_postfix_has_found(m, name):
+    ann, bob, eve = add_users(m, name, "ann", "bob", "eve")
+    m.registry.put("alias/büro@example.org", {"accounts": [m.registry.account(user)["id"] for user in (ann, bob)]})
+    add_alias(m, "", eve)
+    split, joint = (Queued(m, note(name(f"order{asks}")), ["BÜRO+x@example.org"], asks).attempt() for asks in (True, False))
+    assert len(split.replies) == 2 and copies(m, split.text, ann, bob, eve) == copies(m, joint.text, ann, bob, eve) == [1, 1, 0]
+    m.alias("delete", "@example.org")
+
+
 def test_what_an_mta_accepts_is_stored(m, name):
     [ann] = add_users(m, name, "ann")
     text, [(code, _)] = m.send(f"{ann}@example.org", message=note(name("invoice"), "a\0b\0"))

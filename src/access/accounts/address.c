@@ -189,19 +189,42 @@ const char *alias_folder_tag(const json_t *record, const char *folder, struct ar
 	return arena_printf(a, "%016llx", (unsigned long long)XXH3_64bits(folder, strlen(folder)));
 }
 
+struct folder_tag {
+	const char *text;
+	struct folder_tag *next;
+};
+
+/* Each of several nested aliases may have a tag for the folder. */
 static void note_folder_tag(struct address_targets *targets, const json_t *record, const char *folder)
 {
+	struct folder_tag *tag = arena_alloc(targets->arena, sizeof(*tag));
+
 	if (targets->folder_tags == NULL)
 		targets->folder_tags = new_map_of_targets(targets);
-	if (map_get(targets->folder_tags, bytes_of(folder)) == NULL)
-		(void)map_put(targets->folder_tags, bytes_of(folder),
-		              (void *)alias_folder_tag(record, folder, targets->arena));
+	tag->text = alias_folder_tag(record, folder, targets->arena);
+	tag->next = map_get(targets->folder_tags, bytes_of(folder));
+	(void)map_put(targets->folder_tags, bytes_of(folder), tag);
+}
+
+static const struct folder_tag *tags_of_folder(struct address_targets *targets, const char *folder)
+{
+	if (targets->folder_tags == NULL || map_get(targets->folder_tags, bytes_of(folder)) == NULL)
+		note_folder_tag(targets, NULL, folder);
+	return map_get(targets->folder_tags, bytes_of(folder));
 }
 
 const char *address_folder_tag(struct address_targets *targets, const char *folder)
 {
-	note_folder_tag(targets, NULL, folder);
-	return map_get(targets->folder_tags, bytes_of(folder));
+	return tags_of_folder(targets, folder)->text;
+}
+
+bool address_folder_has_tag(struct address_targets *targets, const char *folder, struct bytes tag)
+{
+	for (const struct folder_tag *own = tags_of_folder(targets, folder); own != NULL; own = own->next) {
+		if (bytes_equal_str(tag, own->text))
+			return true;
+	}
+	return false;
 }
 
 static const json_t *peek_alias(struct registry_txn *t, struct bytes name)

@@ -78,10 +78,12 @@ size_t address_targets_count(const struct address_targets *targets, enum target_
 /* A folder's tag identifies it in the MTA's queue, and stays the same through a rename. An alias's record has the tags
  * in this object, by the folder's name. Without an entry there, the tag is a hash of the name. */
 #define ALIAS_FOLDER_TAGS "folder_tags"
+#define FOLDER_TAG_LENGTH 16
 /* The tag of FOLDER in an alias's RECORD, which may be NULL. It is in A. */
 const char *alias_folder_tag(const json_t *record, const char *folder, struct arena *a);
-/* The tag of FOLDER, which is one of TARGETS. */
+/* A tag of FOLDER, which is one of TARGETS. */
 const char *address_folder_tag(struct address_targets *targets, const char *folder);
+bool address_folder_has_tag(struct address_targets *targets, const char *folder, struct bytes tag);
 
 /* The domain of which DOMAIN, as in an address_key(), is an alias. It belongs to T. Empty: there is none. */
 struct bytes alias_domain_target(struct registry_txn *t, struct bytes domain);

@@ -247,7 +247,7 @@ static void set_folder_tag(json_t *record, const char *folder, const char *tag)
 static void tag_new_folder(struct registry_txn *t, json_t *record, const char *folder)
 {
 	const uint64_t serial = json_get_number(registry_get(t, SITE_RECORDS, BYTES_LIT(ALIAS_SERIAL)), "number");
-	char tag[17];
+	char tag[FOLDER_TAG_LENGTH + 1];
 
 	(void)snprintf(tag, sizeof(tag), "%016llx",
 	               (unsigned long long)XXH3_64bits_withSeed(folder, strlen(folder), serial));

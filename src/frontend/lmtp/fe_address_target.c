@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <xxhash.h>
 
 #include "registry.h"
 #include "socketmap.h"
@@ -20,13 +21,19 @@ struct srs_site fe_site_key(struct registry_txn *t)
 		                  .former_keys = json_get_bytes(record, "former_keys") };
 }
 
+static const char *hash_of_folder_name(struct fe_lookup *l, const char *folder)
+{
+	return arena_printf(&l->arena, "%08x", (unsigned)XXH3_64bits(folder, strlen(folder)));
+}
+
 /* A user in LDAP or SQL has their name in place of an account's id. */
 static struct bytes reference_of_target(struct fe_lookup *l, const struct address_target *target)
 {
 	struct buffer text = { 0 };
 
 	if (target->kind == TARGET_FOLDER) {
-		buffer_addf(&text, "%c%s", REFERENCE_FOLDER, address_folder_tag(&l->targets, target->value));
+		buffer_addf(&text, "%c%s%s", REFERENCE_FOLDER, address_folder_tag(&l->targets, target->value),
+		            hash_of_folder_name(l, target->value));
 	} else if (strcmp(target->value, target->user) != 0) {
 		buffer_addf(&text, "%c%s", REFERENCE_ACCOUNT, target->value);
 	} else {
@@ -170,21 +177,50 @@ static enum fe_address_result find_target_account(struct fe_lookup *l, struct by
 	return result;
 }
 
+static struct address_target *user_with_reference(struct fe_lookup *l, struct bytes reference)
+{
+	for (struct address_target *t = l->targets.at; t < l->targets.at + l->targets.count; t++) {
+		if (t->kind != TARGET_FORWARD && bytes_equal(reference_of_target(l, t), reference))
+			return t;
+	}
+	return NULL;
+}
+
+/* A folder that was removed from the alias and added again has another tag, so its name counts too. */
+static struct address_target *folder_with_reference(struct fe_lookup *l, struct bytes reference)
+{
+	const struct bytes tag = bytes_sub(reference, 1, FOLDER_TAG_LENGTH);
+	const struct bytes hash = bytes_from(reference, 1 + FOLDER_TAG_LENGTH);
+	struct address_target *with_name = NULL;
+
+	for (struct address_target *t = l->targets.at; t < l->targets.at + l->targets.count; t++) {
+		if (t->kind != TARGET_FOLDER)
+			continue;
+		if (address_folder_has_tag(&l->targets, t->value, tag))
+			return t;
+		if (bytes_equal_str(hash, hash_of_folder_name(l, t->value)))
+			with_name = t;
+	}
+	return with_name;
+}
+
 /* Resolve ADDRESS, and keep only the target with REFERENCE. */
 static enum fe_address_result find_target_of(struct fe_lookup *l, struct bytes address, struct bytes reference)
 {
 	const enum fe_address_result result = fe_address_resolve(l, address);
+	struct address_target *target;
 
-	for (size_t i = 0; result == FE_ADDRESS_FOUND && i < l->targets.count; i++) {
-		struct address_target *target = &l->targets.at[i];
-
-		if (target->kind == TARGET_FORWARD || !bytes_equal(reference_of_target(l, target), reference))
-			continue;
-		l->targets.at = target;
-		l->targets.count = 1;
-		return FE_ADDRESS_FOUND;
-	}
-	return result == FE_ADDRESS_FOUND ? FE_ADDRESS_UNKNOWN : result;
+	if (result != FE_ADDRESS_FOUND)
+		return result;
+	if (reference.p[0] == REFERENCE_FOLDER)
+		target = folder_with_reference(l, reference);
+	else
+		target = user_with_reference(l, reference);
+	if (target == NULL)
+		return FE_ADDRESS_UNKNOWN;
+	l->targets.at = target;
+	l->targets.count = 1;
+	return FE_ADDRESS_FOUND;
 }
 
 /* The source may know the user only by an address. Asking for the name spares it the other members. */

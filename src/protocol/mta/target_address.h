@@ -14,7 +14,7 @@
 /* The first letter of a reference. Hexadecimal digits follow it. */
 enum {
 	REFERENCE_ACCOUNT = 'a', /* its id */
-	REFERENCE_FOLDER = 'f',  /* its tag in the alias */
+	REFERENCE_FOLDER = 'f',  /* its tag in the alias, and a hash of its name */
 	REFERENCE_USER = 'u',    /* the name of a user in LDAP or SQL */
 	REFERENCE_REST = 'r',    /* another reference follows: that mailbox, and all whose references sort after it */
 };

@@ -8,7 +8,7 @@
 #include "log.h"
 #include "lookup_rules.h"
 #include "naming.h"
-#include "on_demand.h"
+#include "older_daemons.h"
 #include "registry.h"
 #include "roster_query.h"
 #include "runner.h"
@@ -23,9 +23,8 @@
 static struct {
 	struct role *role;
 	struct buffer name; /* of this daemon's record */
-	atomic_bool is_published, is_unconfirmed, do_all_know_targets;
-	json_t *inherited;    /* the record whose rules the mupdate server uses */
-	size_t older_records; /* those without NAMING_KNOWS_TARGETS */
+	atomic_bool is_published, is_unconfirmed;
+	json_t *inherited; /* the record whose rules the mupdate server uses */
 	bool has_reported;
 } naming;
 
@@ -92,6 +91,8 @@ static bool has_published_reloadable_keys(struct registry_txn *t)
 
 	if (naming.role->class->kind == ROSTER_FRONTEND && !lookup_rules_are_in(t, own, config))
 		return false;
+	if (naming.role->class->kind == ROSTER_FRONTEND && !older_daemons_are_in(t, own))
+		return false;
 	return json_get_flag(own, NAMING_STRICT) == strict_accounts(config) &&
 	       json_get_flag(own, NAMING_ADMINS_MAIL_PRIVATE) == keeps_admins_mail_private(naming.role);
 }
@@ -111,7 +112,7 @@ static bool publish_rules(void *arg, struct registry_txn *t, struct fault *why)
 	registry_set_flag(own, NAMING_KNOWS_GROUPS_AND_DOMAINS, true);
 	registry_set_flag(own, NAMING_KNOWS_ACCESS_RULES, true);
 	registry_set_flag(own, NAMING_KNOWS_PASSLIB_HASHES, true);
-	registry_set_flag(own, NAMING_KNOWS_TARGETS, true);
+	older_daemons_write(t, own);
 	registry_set_flag(own, NAMING_RESTRICTS_BACKENDS,
 	                  (naming.role->class->kind == ROSTER_MEMBER || is_login_process(config)) &&
 	                          config_switch(config, "restrict_backends"));
@@ -160,47 +161,6 @@ static bool agrees_with_site(const json_t *site)
 	       json_get_flag(site, NAMING_STRICT) == strict_accounts(naming.role->config);
 }
 
-struct older_daemons {
-	size_t records, present;
-};
-
-static bool count_daemon_without_targets(void *arg, struct bytes name, const json_t *record)
-{
-	struct older_daemons *older = arg;
-
-	if (!json_get_flag(record, NAMING_KNOWS_TARGETS)) {
-		older->records++;
-		older->present += roster_may_have(naming.role->roster, name);
-	}
-	return true;
-}
-
-/* The record of a removed daemon stays, and only the directory can tell that it is gone. An outage must not change the
- * ids of deliveries, so the last answer holds meanwhile, unless there is a further record. Returns whether the answer
- * is final. */
-static bool check_who_knows_targets(struct registry_txn *t)
-{
-	const bool is_roster_complete = roster_is_complete(naming.role->roster);
-	struct older_daemons older = { 0 };
-
-	if (on_demand_is_active())
-		return false;
-	if (!accounts_are_kept(t))
-		return true;
-	registry_list(t, NAMING_RECORDS, BYTES_NONE, BYTES_NONE, count_daemon_without_targets, &older);
-	if (registry_has_failed(t, NULL))
-		return false;
-	if (is_roster_complete || older.records == 0 || older.records > naming.older_records)
-		naming.do_all_know_targets = older.present == 0;
-	naming.older_records = older.records;
-	return is_roster_complete || older.records == 0;
-}
-
-bool role_all_know_targets(void)
-{
-	return naming.do_all_know_targets;
-}
-
 static void check_naming(struct runner_job *job)
 {
 	struct registry_txn *t;
@@ -217,7 +177,7 @@ static void check_naming(struct runner_job *job)
 	naming.is_unconfirmed = naming.is_published && awaits_confirmation(t);
 	is_settled = naming.role->class->kind == ROSTER_MUPDATE ||
 	             (!needs_update && agrees_with_site(naming_of_site(t)));
-	if (naming.role->class->kind == ROSTER_FRONTEND && !check_who_knows_targets(t))
+	if (naming.role->class->kind == ROSTER_FRONTEND && !older_daemons_refresh(t))
 		is_settled = false;
 	registry_end(&t);
 	runner_wake(job, is_settled ? NAMING_SETTLED_MS : NAMING_CHECK_MS);
@@ -236,6 +196,7 @@ static void start_naming(struct runner_job *job)
 		user_name_lower(bytes_of(config_string(r->config, "servername")), &naming.name);
 	buffer_add_u8(&naming.name, '/');
 	buffer_add(&naming.name, bytes_of(config_string(r->config, "member")));
+	older_daemons_start(r, buffer_bytes(&naming.name));
 	runner_wake_now(job);
 	if (r->class->kind != ROSTER_MUPDATE)
 		naming_watch(r->config);

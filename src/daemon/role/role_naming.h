@@ -8,7 +8,5 @@
 extern struct runner_job naming_job;
 /* Append "site_naming" to a JSON object if the daemon disagrees with the site. Any thread. */
 void role_naming_json(const struct role *r, struct buffer *to);
-/* For a frontend: whether all backends and frontends have NAMING_KNOWS_TARGETS. Any thread. */
-bool role_all_know_targets(void);
 
 #endif

@@ -9,7 +9,7 @@
 #include "fe_lmtp_session.h"
 #include "message_identity.h"
 #include "mime.h"
-#include "role_naming.h"
+#include "older_daemons.h"
 #include "trace.h"
 
 #define SHA256_MAX_BODY (64u << 10) /* bytes; the rest of a message gets a faster hash */
@@ -145,7 +145,7 @@ void fe_lmtp_identify(struct fe_lmtp *s, struct fe_message *m)
 {
 	uint8_t origin[LMTP_OP_ID_SIZE], id[LMTP_OP_ID_SIZE];
 
-	if (role_all_know_targets()) {
+	if (older_daemons_are_gone()) {
 		choose_origin(s, m->origin_id);
 		(void)bytes_read_hex(bytes_of(m->origin_id), origin, sizeof(origin));
 		message_identity(buffer_bytes(&s->body), origin, id);

@@ -3,6 +3,7 @@
 
 #include "alloc.h"
 #include "fe_lmtp_session.h"
+#include "older_daemons.h"
 #include "naming.h"
 #include "target_address.h"
 
@@ -100,10 +101,12 @@ static bool look_up_rcpt(struct fe_lmtp *s, struct bytes address, bool ignores_q
 {
 	const size_t first = s->rcpt_count;
 	const uint64_t mark = on_demand_mark();
-	const enum fe_address_result result = fe_lookup_check(&s->lookup, mark,
-	                                                      fe_address_route(&s->lookup, address, add_recipient, s));
+	enum fe_address_result result;
 	char text[FAULT_WHAT_MAX + 16];
 
+	older_daemons_prepare(); /* the message's id depends on it */
+	result = fe_address_route(&s->lookup, address, add_recipient, s);
+	result = fe_lookup_check(&s->lookup, mark, result);
 	if (result != FE_ADDRESS_FOUND)
 		fe_lmtp_drop_recipients(s, first);
 	if (result == FE_ADDRESS_WAITS)

@@ -8,7 +8,7 @@
 #include "mail_path.h"
 #include "probe_address.h"
 #include "registry.h"
-#include "role_naming.h"
+#include "older_daemons.h"
 
 enum fe_address_result fe_map_domains(struct fe_lookup *l, struct bytes key, struct buffer *value)
 {
@@ -86,7 +86,10 @@ static bool add_target_addresses(struct fe_lookup *l, struct buffer *list)
 	struct srs_site site;
 	bool is_added = false;
 
-	if (!config_switch(l->fe->config, "socketmap_splits_aliases") || !role_all_know_targets())
+	if (!config_switch(l->fe->config, "socketmap_splits_aliases"))
+		return false;
+	older_daemons_prepare();
+	if (!older_daemons_are_gone())
 		return false;
 	t = registry_read();
 	site = fe_site_key(t);

@@ -5,6 +5,7 @@ import re
 import pytest
 from addresses import AliasSite, AuthClient
 from managesieve import ManageSieve
+from mta_queue import Queued, note
 from mupdate import Mupdate
 from pop3 import Pop3
 from relay import Relay
@@ -122,6 +123,13 @@ def empty_interim_copy(frontend):
     before = frontend.text().count("frontend.interim.serving")
     frontend.relay.cut()
     wait_for(lambda: frontend.text().count("frontend.interim.serving") > before, "it has connected again")
+
+
+def test_a_repeated_delivery_is_recognized(site, loading):
+    queued = Queued(site, note("repeated"), ["fred@example.org"], asks=False)
+    for site.front in loading, site.complete, loading:
+        assert site.send(*queued.waiting, message=queued.text)[1][0][0] == 250
+    assert has_only_fetched(loading) and site.copies(queued.text, "user/fred") == 1
 
 
 @pytest.mark.slow("fred")

@@ -9,6 +9,7 @@
 #include "filter_event.h"
 #include "filter_private.h"
 #include "lists.h"
+#include "message_identity.h"
 #include "muted_account.h"
 #include "outbox_file.h"
 #include "pool.h"
@@ -234,6 +235,7 @@ static void complete_input(struct filter *f)
 	f->input.host = &backend_host;
 	f->input.arg = f;
 	f->input.address = address_of_user(f);
+	f->input.recipient_fields = BYTES_LIT(RECIPIENT_FIELDS);
 	/* sieve_after would not have seen a message that the user's script had filed. */
 	f->input.last_may_not_discard = f->failures[SCRIPT_OWN] != NULL;
 	if (f->event != NULL)

@@ -292,6 +292,15 @@ static void plan_memories(struct filter *f, struct append_memory *at)
 	}
 }
 
+static bool has_failed_script(const struct filter *f)
+{
+	for (size_t i = 0; i < FILTER_SCRIPTS; i++) {
+		if (f->failures[i] != NULL)
+			return true;
+	}
+	return false;
+}
+
 bool filter_plan(struct filter *f)
 {
 	const size_t count = f->result.action_count;
@@ -304,7 +313,8 @@ bool filter_plan(struct filter *f)
 	f->suppressed = arena_array(&f->arena, count, sizeof(*f->suppressed));
 	f->filed_by = arena_array(&f->arena, count, sizeof(*f->filed_by));
 	f->logged = arena_array(&f->arena, count, sizeof(*f->logged));
-	f->decision.reads_recipient = f->result.reads_recipient;
+	/* A script that has failed may succeed for another address. */
+	f->decision.reads_recipient = f->result.reads_recipient || has_failed_script(f);
 	f->decision.keeps_elsewhere = !bytes_equal(f->marked, f->keeps_in);
 	/* Also behind one that fails, so that all mailboxes are asked for at once. */
 	for (size_t i = 0; i < count; i++) {

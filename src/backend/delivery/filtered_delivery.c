@@ -482,6 +482,7 @@ static void journal_group(struct filtering *x, struct bytes header)
 		t->sent->decision = t->state == TO_DECIDED ? &t->filter->decision : NULL;
 		if (t->state == TO_DECIDED && !t->filter->is_wanted)
 			t->sent->extra = NULL;
+		t->sent->has_script_failed = t->filter != NULL && t->state != TO_DECIDED;
 		t->sent->keywords = &failed;
 		t->sent->keyword_count = t->state == TO_FAILED;
 	}

@@ -295,17 +295,37 @@ static void parse_and_submit(struct lmtp_session *s, struct submission *sub)
 	submit_delivery(d);
 }
 
-/* Several users may redirect a message to the same address, and each copy has a queue id of its own. */
-static struct bytes route_of_recipient(const struct lmtp_recipient *r, bool is_redirected, struct submission *sub)
+/* A hash of what tells the routes to one address apart. An MTA may have expanded several aliases to it. And several
+ * users may redirect a message to it, so that each copy has a queue id of its own. */
+static uint64_t route_of_message(const struct submission *sub, bool is_redirected)
+{
+	const struct bytes header = mime_header_of(buffer_bytes(&sub->body));
+	struct buffer text = { 0 };
+	uint64_t hash;
+
+	message_add_recipient_fields(header, &text);
+	if (is_redirected) {
+		buffer_add_bytes32(&text, sub->intent.origin->queue);
+		buffer_add(&text, mime_field(header, REDIRECT_FIELD));
+	}
+	hash = entry_hash(buffer_bytes(&text));
+	buffer_fini(&text);
+	return hash;
+}
+
+static struct bytes route_of_recipient(const struct lmtp_recipient *r, uint64_t of_message, struct arena *a)
 {
 	const struct bytes address = r->alias.n > 0 ? r->alias : r->address;
-	const struct bytes header = mime_header_of(buffer_bytes(&sub->body));
 
-	if (!is_redirected)
-		return arena_copy(&sub->arena, address);
-	return bytes_of(arena_printf(&sub->arena, "%.*s %.*s %.*s", BYTES_FMT(address),
-	                             BYTES_FMT(sub->intent.origin->queue),
-	                             BYTES_FMT(bytes_sub(mime_field(header, REDIRECT_FIELD), 0, LMTP_MAX_LINE))));
+	return bytes_of(arena_printf(a, "%.*s %llx", BYTES_FMT(address), (unsigned long long)of_message));
+}
+
+/* The mailbox that has the memories of the scripts that run for T. */
+static struct bytes inbox_of_target(const struct backend *b, const struct append_target *t, struct arena *a)
+{
+	const struct names names = mail_names(&b->mail, BYTES_NONE, false);
+
+	return t->owner.n > 0 ? names_inbox_in(a, &names, t->owner) : t->mailbox;
 }
 
 static void deliver(struct lmtp_session *s)
@@ -315,6 +335,7 @@ static void deliver(struct lmtp_session *s)
 	struct submission *sub;
 	struct intent_append *in;
 	int64_t now = clock_wall_s();
+	uint64_t route;
 	const bool is_redirected = mime_field(mime_header_of(buffer_bytes(&s->body)), REDIRECT_FIELD).p != NULL;
 
 	sub = submission_new(c);
@@ -333,6 +354,7 @@ static void deliver(struct lmtp_session *s)
 	in->also_id = arena_copy(&sub->arena, s->former_id);
 	if (config_switch(b->cfg, "duplicatesuppression"))
 		lmtp_duplicate_name(in, &sub->arena);
+	route = route_of_message(sub, is_redirected);
 	in->target_count = s->recipient_count;
 	in->targets = arena_array(&sub->arena, in->target_count, sizeof(*in->targets));
 	for (size_t i = 0; i < in->target_count; i++) {
@@ -340,9 +362,10 @@ static void deliver(struct lmtp_session *s)
 
 		in->targets[i].mailbox = arena_copy(&sub->arena, r->mailbox);
 		in->targets[i].recipient = arena_copy(&sub->arena, r->address);
-		in->targets[i].route = route_of_recipient(r, is_redirected, sub);
+		in->targets[i].route = route_of_recipient(r, route, &sub->arena);
 		in->targets[i].is_redirected = is_redirected;
 		in->targets[i].owner = owner_of_target(b, r->mailbox, &sub->arena);
+		in->targets[i].inbox = inbox_of_target(b, &in->targets[i], &sub->arena);
 		in->targets[i].internaldate = now;
 		in->targets[i].quota = lmtp_quota_check(b, r->ignores_quota);
 	}

@@ -5,11 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "buffer.h"
 #include "mime.h"
 #include "words.h"
 
-#define FIELDS_OF_ATTEMPT "Return-Path Delivered-To Delivery-Date Envelope-To X-Envelope-To X-Original-To"
+#define FIELDS_OF_ATTEMPT "Return-Path Delivery-Date " RECIPIENT_FIELDS
 /* An MTA or its filter may add or remove these when it passes a redirect on. */
 #define FIELDS_OF_HOP \
 	"Received Received-SPF X-Received Original-Recipient Authentication-Results DKIM-Signature Message-ID Date"
@@ -57,6 +56,16 @@ static void digest_two_texts(struct bytes first, struct bytes second, uint8_t id
 		abort();
 	EVP_MD_CTX_free(context);
 	memcpy(id_r, digest, LMTP_OP_ID_SIZE);
+}
+
+void message_add_recipient_fields(struct bytes header, struct buffer *to)
+{
+	struct bytes name, value;
+
+	while (mime_next_field(&header, &name, &value)) {
+		if (words_have(BYTES_LIT(RECIPIENT_FIELDS), name))
+			buffer_add_bytes32(to, value);
+	}
 }
 
 bool message_was_stored(struct bytes received)

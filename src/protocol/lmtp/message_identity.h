@@ -7,9 +7,12 @@
 #ifndef ROOST_LMTP_MESSAGE_IDENTITY_H
 #define ROOST_LMTP_MESSAGE_IDENTITY_H
 
+#include "buffer.h"
 #include "lmtp_command.h"
 
 #define REDIRECT_FIELD "X-Roost-Redirected-By"
+/* An MTA may add these to name the recipient before it has expanded an alias. */
+#define RECIPIENT_FIELDS "Delivered-To Envelope-To X-Envelope-To X-Original-To"
 /* In a backend's Received field, after the server's name. */
 #define BACKEND_COMMENT "(Roost)"
 
@@ -17,6 +20,8 @@
 bool message_origin_of_redirect(struct bytes header, uint8_t origin_r[LMTP_OP_ID_SIZE]);
 /* A digest of HEADER without the fields that an MTA adds at each attempt. It is an origin if HEADER has a queue id. */
 void message_origin_of_header(struct bytes header, uint8_t origin_r[LMTP_OP_ID_SIZE]);
+/* Append the values of HEADER's RECIPIENT_FIELDS. */
+void message_add_recipient_fields(struct bytes header, struct buffer *to);
 /* Whether a backend has written the value RECEIVED of a Received field. */
 bool message_was_stored(struct bytes received);
 void message_identity(struct bytes message, const uint8_t origin[LMTP_OP_ID_SIZE], uint8_t id_r[LMTP_OP_ID_SIZE]);

@@ -93,6 +93,7 @@ struct sieve_options {
 struct sieve_input {
 	struct bytes message;           /* lines end with CRLF */
 	struct bytes sender, recipient; /* of the envelope, without brackets */
+	struct bytes recipient_fields;  /* names of header fields that stand for the recipient; separated by spaces */
 	struct bytes address;           /* the user's own, with a domain */
 	struct bytes unique;            /* "left@right", which no other run has: for Message-IDs */
 	int64_t now;                    /* seconds since 1970 UTC */
@@ -155,7 +156,7 @@ struct sieve_result {
 	size_t action_count;
 	const struct sieve_memory *memories; /* to be remembered together with the actions; each key once */
 	size_t memory_count;
-	bool reads_recipient; /* a test has looked at the envelope's recipient */
+	bool reads_recipient; /* a test has looked at the envelope's recipient, or at one of `recipient_fields` */
 	size_t failed_script; /* after an error: the index of the script that has caused it */
 };
 

@@ -42,6 +42,8 @@ struct sieve_header *sieve_header_of(struct sieve_state *r, size_t part)
 struct sieve_field *sieve_field_next(struct sieve_state *r, struct sieve_header *h, struct bytes name,
                                      struct sieve_field *after)
 {
+	if (after == NULL && !r->reads_recipient)
+		r->reads_recipient = words_have(r->in->recipient_fields, name);
 	/* The walk through all fields is paid for at its start. */
 	if (!sieve_spend(r, after == NULL ? h->count / 8 : 0) || name.n == 0 || h->count == 0)
 		return NULL;

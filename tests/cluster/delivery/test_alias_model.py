@@ -2,9 +2,11 @@
 model with Postfix."""
 import collections
 import re
+import time
 
 import pytest
 
+import managesieve
 import mta
 from addresses import AliasSite
 from alias_model import ROUNDS, AliasModel
@@ -14,10 +16,11 @@ from wrong_clock import DAY, Clock
 
 
 class SiteWithQueue(AliasSite):
-    def __init__(self):
+    def __init__(self, **options):
         self.relay, self.queue, self.relayed, self.skipped_s = mta.Smtp(), [], 0, 0
         super().__init__(backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]},
-                         limits={"smtp_backend": "host", "smtp_host": self.relay.address, "sieve_max_sent_per_hour": 0}, rules={"defaultdomain": "example.org"})
+                         limits={"smtp_backend": "host", "smtp_host": self.relay.address, "sieve_max_sent_per_hour": 0}, rules={"defaultdomain": "example.org"},
+                         **options)
         self.companions.append(self.relay)
         self.clock = Clock(*self.members.values())
 
@@ -70,5 +73,22 @@ def test_each_mailbox_has_each_of_its_messages_once(run):
         model = AliasModel(site, SEED + run)
         site.open({user: ("backenda", "backendb")[i % 3 == 0] for i, user in enumerate(model.users)})
         model.run()
+    finally:
+        site.stop()
+
+
+def test_a_copy_that_was_held_for_long_arrives_although_another_was_discarded():
+    site = SiteWithQueue(sieve=True)
+    try:
+        site.open({"fred": "backendb"})
+        for alias in "noise", "news":
+            site.alias("add", f"{alias}@example.org", "fred")
+        managesieve.install(site.front.sieve, "fred", 'require "envelope"; if envelope :contains "to" "noise" { discard; }')
+        held = Queued(site, note("held"), ["noise@example.org", "news@example.org"]).attempt(["noise@example.org"])
+        site.clock.set(8 * DAY)
+        wait_for(lambda: status(site.members["backendb1"])["time"] > time.time() + 7 * DAY, "the backend has the time")
+        for number in range(30):  # each removes some memories whose time is over
+            Queued(site, note(f"noise{number}"), ["noise@example.org"]).attempt()
+        assert not held.attempt(loses_replies=True).attempt().waiting and site.copies(held.text, "user/fred") == 1
     finally:
         site.stop()

@@ -1,5 +1,6 @@
 """Each mailbox of an alias as a recipient of its own, and each message once in it (docs/reference/addresses.md)."""
 import contextlib
+import itertools
 
 import pytest
 
@@ -110,6 +111,24 @@ def test_a_queued_folder_keeps_its_mail_through_a_rename(m, name):
     assert [m.copies(queued.text, folder) for queued in (before, after) for folder in (old, new)] == [0, 1, 1, 1]
 
 
+@pytest.mark.parametrize("change", ["again", "above", "below"])
+def test_a_queued_folder_keeps_its_mail_while_it_is_a_target(m, name, change):
+    [ann], desk, inner, outer = add_users(m, name, change), name(change + "Desk"), name(change + "-inner"), name(change + "-outer")
+    m.roost("folder", "create", desk)
+    add_alias(m, outer, ann, add_alias(m, inner, ann, "--folder", desk))
+    if change == "below":
+        add_alias(m, outer, "--folder", desk)
+    queued = Queued(m, note(name(change)), [f"{outer}@example.org"])
+    if change == "above":
+        add_alias(m, outer, "--folder", desk)
+        m.roost("folder", "rename", desk, desk := desk + "New")
+    else:
+        m.alias("remove", f"{inner if change == 'again' else outer}@example.org", "--folder", desk)
+    if change == "again":
+        add_alias(m, inner, "--folder", desk)
+    assert not queued.attempt().bounced and m.copies(queued.text, desk) == 1
+
+
 @pytest.mark.smoke
 def test_a_sender_cannot_use_the_address_of_a_target(m, name):
     ann, bob = add_users(m, name, "ann", "bob")
@@ -158,6 +177,50 @@ def test_scripts_decide_once_for_each_address(m, name, order):
     wait_for(lambda: any(b"last" in mail.text for mail in m.relay.mails()), "a later redirect")
     assert len(m.relay.mails()) == 2
     m.relay.accepted.clear()
+
+
+def add_folder(m, mailbox, *server):
+    with m.imap("admin", member=m.front) as admin:
+        assert admin.xatom("CREATE", mailbox, *server)[0] == admin.setacl(mailbox, "anyone", "p")[0] == "OK"
+
+
+@pytest.mark.parametrize("field", ["X-Original-To", "Envelope-To"])
+def test_a_script_may_know_the_alias_from_a_field_of_the_mta(m, name, field):
+    [ann] = add_users(m, name, field.lower())
+    managesieve.install(m.front.sieve, ann, f"""require ["fileinto", "mailbox"];
+        if address :localpart "{field}" "noise" {{ discard; }} elsif header :contains "{field}" "bills" {{ fileinto :create "Bills"; }}""")
+    queued = Queued(m, note(name(field)), [f"{ann}@example.org"])
+    for alias in ("noise", "news", "bills") * 2:
+        assert m.send(*queued.waiting, message=f"{field}: {alias}@example.org\r\n".encode() + queued.text)[1][0][0] == 250
+    assert copies(m, queued.text, ann, f"{ann}/Bills") == [1, 1]
+
+
+@pytest.mark.parametrize("detail", ["", "+Lists"])
+def test_a_script_that_fails_for_one_alias_still_decides_for_the_others(m, name, detail):
+    [ann] = add_users(m, name, prefix := "fail" + detail[1:].lower())
+    for folder in "Lists", "Bills":
+        add_folder(m, f"user/{ann}/{folder}")
+    aliases = {word: add_alias(m, name(prefix + word), ann).replace("@", detail + "@") for word in ("noise", "broken", "bills")}
+    script = """require ["envelope", "fileinto"];
+        if envelope :contains "to" "noise" { discard; } elsif envelope :contains "to" "broken" { fileinto "Missing"; } else { fileinto "Bills"; }"""
+    managesieve.install(m.front.sieve, ann, script)
+    for order in itertools.permutations(aliases):
+        queued = Queued(m, note(name(prefix + "-".join(order))), [aliases[word] for word in order])
+        for address in queued.waiting:
+            queued.attempt([address], loses_replies=True)
+        assert not queued.attempt().waiting
+        assert copies(m, queued.text, ann + detail.replace("+", "/"), f"{ann}/Bills") == [1, 1], order
+
+
+def test_a_copy_for_a_folder_on_another_server_leaves_one_for_the_inbox(m, name):
+    [ann] = add_users(m, name, "ann")
+    add_folder(m, f"user/{ann}/far", "backendb")
+    managesieve.install(m.front.sieve, ann, "keep;")
+    queued = Queued(m, note(name("order")), [f"{ann}+far@example.org", f"{ann}@example.org"])
+    for address in queued.waiting * 2:
+        queued.attempt([address], loses_replies=True)
+    wait_for(lambda: m.copies(queued.text, f"user/{ann}/far"), "the other server has its copy")
+    assert copies(m, queued.text, ann, f"{ann}/far") == [1, 1]
 
 
 def test_a_folder_on_another_server_gets_one_copy(m, name):

@@ -185,7 +185,9 @@ struct append_target {
 	struct bytes mailbox;
 	struct bytes recipient, owner; /* of a delivery, for the log only */
 	struct bytes route;            /* of a delivery: the same only if the MTA repeats it for the same address */
+	struct bytes inbox;            /* of a delivery: has the memories of routes if there is no DECISION */
 	bool is_redirected;            /* of a delivery: a script has sent the message here */
+	bool has_script_failed;        /* of a delivery: that is why there is no DECISION */
 	uint32_t flags;                /* enum imap_flag */
 	const struct bytes *keywords;
 	size_t keyword_count;

@@ -155,7 +155,7 @@ static enum store_result prepare_delivery(struct store_turn *turn, const struct 
 	if (is_filing)
 		t->was_done = !is_outbox && repetition_was_stored(turn, in, m.id, &t->uid);
 	else
-		t->was_done = repetition_was_served(turn, in, t, m.id, m.id);
+		t->was_done = repetition_was_served(turn, in, t, m.id);
 	if (t->was_done)
 		return STORE_OK;
 	if (m.uidnext >= UINT32_MAX - 1)
@@ -247,7 +247,7 @@ static enum store_result prepare_decision(struct store_turn *turn, const struct 
 	if (result != STORE_OK)
 		return result;
 	t->mailbox_id = d->mailbox;
-	t->was_done = repetition_was_served(turn, in, t, d->mailbox, d->inbox);
+	t->was_done = repetition_was_served(turn, in, t, d->mailbox);
 	if (t->was_done || (wanted->is_rejected && (t->uid == UID_OF_REJECTED || wanted->filing_count == 0)))
 		return STORE_OK;
 	if (wanted->may_return && t->quota != QUOTA_CHECK_NONE)
@@ -267,6 +267,25 @@ static enum store_result prepare_decision(struct store_turn *turn, const struct 
 		take_sums_back(p, sums);
 	}
 	return result;
+}
+
+static enum store_result prepare_without_decision(struct store_turn *turn, const struct intent_append *in,
+                                                  struct append_target *t, struct appending *p)
+{
+	struct entry_decision *d = &p->e.append.decisions[p->e.append.decision_count];
+	const enum store_result result = prepare_target(turn, in, t, false, p);
+	struct append_decision remembered;
+
+	if (result != STORE_OK || t->was_done || !t->has_script_failed)
+		return result;
+	*d = (struct entry_decision){ .mailbox = t->mailbox_id };
+	if (store_level_in_turn(turn->store) < STORE_LEVEL_SIEVE || index_name(turn->txn, t->inbox, &d->inbox) != KV_OK)
+		return STORE_OK;
+	remembered = repetition_remember_failure(in, t, p->e.time, &p->a);
+	if (memories_decide(turn, &remembered, &p->e, &p->a, d) != STORE_OK)
+		return STORE_FAILED;
+	p->e.append.decision_count++;
+	return STORE_OK;
 }
 
 static bool has_made_delivery(struct store_turn *turn, const struct appending *p, struct bytes mailbox)
@@ -363,7 +382,7 @@ static enum store_result run_append(struct store_turn *turn, struct intent *inte
 		struct append_target *t = &in->targets[i];
 
 		t->result = t->decision != NULL ? prepare_decision(turn, in, t, &p)
-		                                : prepare_target(turn, in, t, false, &p);
+		                                : prepare_without_decision(turn, in, t, &p);
 		if (t->result == STORE_FAILED) {
 			free_appending(&p);
 			return STORE_FAILED;
@@ -409,7 +428,9 @@ static uint64_t cost_of_target(const struct append_target *t)
 		cost += cost_of_target(t->extra);
 	for (size_t i = 0; d != NULL && i < d->filing_count; i++)
 		cost += cost_of_target(&d->filings[i]);
-	return d == NULL ? cost : cost + (d->memory_count + REPETITION_MAX_MEMORIES) * MEMORY_COST;
+	if (d != NULL || t->has_script_failed)
+		cost += REPETITION_MAX_MEMORIES * MEMORY_COST;
+	return d == NULL ? cost : cost + d->memory_count * MEMORY_COST;
 }
 
 /* The head has a hash for each block of the body. */

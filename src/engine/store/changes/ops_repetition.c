@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "clock.h"
 #include "index_attribute.h"
 #include "index_delivery.h"
 #include "sieve_records.h"
@@ -41,23 +42,34 @@ static struct bytes key_of_route(const struct intent_append *in, struct bytes ro
 	return bytes_of(arena_printf(a, "%016" PRIx64 "/%016" PRIx64, entry_hash(in->op_id), entry_hash(route)));
 }
 
-static bool remembers_route(struct store_turn *turn, const struct intent_append *in, mailbox_id_t inbox,
+static bool remembers_route(struct store_turn *turn, const struct intent_append *in, struct bytes inbox,
                             struct bytes route)
 {
 	struct arena a = { 0 };
 	const struct attribute of = { .user = BYTES_LIT(MEMORY_USER), .name = key_of_route(in, route, &a) };
 	struct bytes until;
-	const bool remembers = index_attribute(turn->txn, inbox, &of, &until) == KV_OK;
+	mailbox_id_t id;
+	const bool remembers = index_name(turn->txn, inbox, &id) == KV_OK &&
+	                       index_attribute(turn->txn, id, &of, &until) == KV_OK;
 
 	arena_fini(&a);
 	return remembers;
 }
 
+/* On a quiet server, the note of a delivery stays for longer than the memories that were written with it. */
+static bool may_have_lost_memories(struct store_turn *turn, const struct intent_append *in, mailbox_id_t mailbox)
+{
+	const int64_t noted = index_delivery_time(turn->txn, mailbox, in->op_id);
+
+	return noted != 0 && noted + DELIVERY_KEEP_S <= clock_wall_s();
+}
+
 bool repetition_was_served(struct store_turn *turn, const struct intent_append *in, struct append_target *t,
-                           mailbox_id_t mailbox, mailbox_id_t inbox)
+                           mailbox_id_t mailbox)
 {
 	const bool was_stored = repetition_was_stored(turn, in, mailbox, &t->uid);
 	const struct append_decision *d = t->decision;
+	const struct bytes inbox = d != NULL ? d->inbox : t->inbox;
 
 	if (t->uid == 0 || t->uid == UID_OF_REJECTED)
 		return false;
@@ -72,7 +84,28 @@ bool repetition_was_served(struct store_turn *turn, const struct intent_append *
 		return false;
 	if (was_stored && !d->reads_recipient)
 		return true;
+	if (!was_stored && may_have_lost_memories(turn, in, mailbox))
+		return false;
 	return !remembers_route(turn, in, inbox, ANY_ROUTE);
+}
+
+static void add_route_memories(const struct intent_append *in, const struct append_target *t, bool is_first,
+                               int64_t now, struct arena *a, struct append_decision *d)
+{
+	const int64_t until = now + DELIVERY_KEEP_S;
+	struct append_memory *all;
+	size_t count = d->memory_count;
+
+	if (in->op_id.n == 0 || t->route.n == 0)
+		return;
+	all = arena_array(a, count + REPETITION_MAX_MEMORIES, sizeof(*all));
+	if (count > 0)
+		memcpy(all, d->memories, count * sizeof(*all));
+	all[count++] = (struct append_memory){ .key = key_of_route(in, t->route, a), .until = until };
+	if (is_first)
+		all[count++] = (struct append_memory){ .key = key_of_route(in, ANY_ROUTE, a), .until = until };
+	d->memories = all;
+	d->memory_count = count;
 }
 
 struct append_decision repetition_remember(const struct intent_append *in, const struct append_target *t, int64_t now,
@@ -80,19 +113,18 @@ struct append_decision repetition_remember(const struct intent_append *in, const
 {
 	struct append_decision d = *t->decision;
 	const bool is_first = t->uid == 0 || t->uid == UID_OF_REJECTED;
-	const int64_t until = now + DELIVERY_KEEP_S;
-	struct append_memory *all;
 
-	if (in->op_id.n == 0 || t->route.n == 0)
-		return d;
-	if (is_first && !d.reads_recipient && !d.keeps_elsewhere && !t->is_redirected)
-		return d;
-	all = arena_array(a, d.memory_count + REPETITION_MAX_MEMORIES, sizeof(*all));
-	if (d.memory_count > 0)
-		memcpy(all, d.memories, d.memory_count * sizeof(*all));
-	all[d.memory_count++] = (struct append_memory){ .key = key_of_route(in, t->route, a), .until = until };
-	if (is_first)
-		all[d.memory_count++] = (struct append_memory){ .key = key_of_route(in, ANY_ROUTE, a), .until = until };
-	d.memories = all;
+	if (!is_first || d.reads_recipient || d.keeps_elsewhere || t->is_redirected)
+		add_route_memories(in, t, is_first, now, a, &d);
+	return d;
+}
+
+/* A redirected message is not the first one of its id. */
+struct append_decision repetition_remember_failure(const struct intent_append *in, const struct append_target *t,
+                                                   int64_t now, struct arena *a)
+{
+	struct append_decision d = { .inbox = t->inbox };
+
+	add_route_memories(in, t, !t->is_redirected, now, a, &d);
 	return d;
 }

@@ -10,11 +10,14 @@
 bool repetition_was_stored(struct store_turn *turn, const struct intent_append *in, mailbox_id_t mailbox,
                            uint32_t *uid_r);
 /* Whether the target T, whose mailbox is MAILBOX, was served before, even if its scripts stored the message elsewhere
- * or nowhere. INBOX has the memories of those scripts. Sets T's `uid`. */
+ * or nowhere. Sets T's `uid`. */
 bool repetition_was_served(struct store_turn *turn, const struct intent_append *in, struct append_target *t,
-                           mailbox_id_t mailbox, mailbox_id_t inbox);
+                           mailbox_id_t mailbox);
 /* T's decision, with the memories by which repetition_was_served() recognizes it later. They are in A. */
 struct append_decision repetition_remember(const struct intent_append *in, const struct append_target *t, int64_t now,
                                            struct arena *a);
+/* The same for a target with `has_script_failed`, whose scripts may succeed for another route. */
+struct append_decision repetition_remember_failure(const struct intent_append *in, const struct append_target *t,
+                                                   int64_t now, struct arena *a);
 
 #endif

@@ -117,6 +117,16 @@ enum kv_result index_delivered(struct kv_txn *t, mailbox_id_t mailbox, struct by
 	return KV_OK;
 }
 
+int64_t index_delivery_time(struct kv_txn *t, mailbox_id_t mailbox, struct bytes op_id)
+{
+	struct block_record record;
+
+	if (op_id.n > SHORT_ID_MAX)
+		return 0;
+	record = record_of_delivery(mailbox, &(struct index_delivery){ .op_id = op_id });
+	return rows_get(t, &delivery_rows, 0, &record) == KV_OK ? (int64_t)record.of[OP_TIME] : 0;
+}
+
 enum kv_result index_put_delivery(struct kv_txn *t, mailbox_id_t mailbox, const struct index_delivery *d)
 {
 	uint8_t room[16 + OP_ID_MAX];

@@ -13,6 +13,8 @@ struct index_delivery {
 
 /* The UID of the delivery to MAILBOX under OP_ID. */
 enum kv_result index_delivered(struct kv_txn *t, mailbox_id_t mailbox, struct bytes op_id, uint32_t *uid_r);
+/* Its time, as in struct index_delivery. */
+int64_t index_delivery_time(struct kv_txn *t, mailbox_id_t mailbox, struct bytes op_id);
 enum kv_result index_put_delivery(struct kv_txn *t, mailbox_id_t mailbox, const struct index_delivery *d);
 /* Delete some deliveries that have expired when the entry with that LSN and TIME is applied: up to MAX of those that
  * have rows of their own. */

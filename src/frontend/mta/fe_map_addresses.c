@@ -6,9 +6,9 @@
 #include "fe_srs.h"
 #include "folder_senders.h"
 #include "mail_path.h"
+#include "older_daemons.h"
 #include "probe_address.h"
 #include "registry.h"
-#include "older_daemons.h"
 
 enum fe_address_result fe_map_domains(struct fe_lookup *l, struct bytes key, struct buffer *value)
 {

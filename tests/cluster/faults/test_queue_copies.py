@@ -455,7 +455,7 @@ def test_a_queue_id_is_stored_once_for_each_recipient(has_queue):
         with contextlib.closing(Lmtp(f"127.0.0.1:{front.lmtp}")) as lmtp:
             for queue_id, recipients in ("4cFirstOne1z1", ["fred"]), ("4cFirstOne1z1", ["bob", "fred"]), ("4cSecondOnez1", ["fred"]):
                 assert {code for code, _ in lmtp.deliver("pat@example.net", recipients, message(queue_id))} == {250}
-        for user, count in ("fred", 2 if has_queue else 3), ("bob", 1):
+        for user, count in ("fred", 2), ("bob", 1):
             with m.imap(user) as client:
                 assert client.select()[1] == [b"%d" % count]
 

@@ -303,11 +303,9 @@ static uint64_t route_of_message(const struct submission *sub, bool is_redirecte
 	struct buffer text = { 0 };
 	uint64_t hash;
 
-	message_add_recipient_fields(header, &text);
-	if (is_redirected) {
-		buffer_add_bytes32(&text, sub->intent.origin->queue);
-		buffer_add(&text, mime_field(header, REDIRECT_FIELD));
-	}
+	message_add_route_fields(header, &text);
+	if (is_redirected)
+		buffer_add(&text, sub->intent.origin->queue);
 	hash = entry_hash(buffer_bytes(&text));
 	buffer_fini(&text);
 	return hash;

@@ -58,12 +58,12 @@ static void digest_two_texts(struct bytes first, struct bytes second, uint8_t id
 	memcpy(id_r, digest, LMTP_OP_ID_SIZE);
 }
 
-void message_add_recipient_fields(struct bytes header, struct buffer *to)
+void message_add_route_fields(struct bytes header, struct buffer *to)
 {
 	struct bytes name, value;
 
 	while (mime_next_field(&header, &name, &value)) {
-		if (words_have(BYTES_LIT(RECIPIENT_FIELDS), name))
+		if (words_have(BYTES_LIT(RECIPIENT_FIELDS " " REDIRECT_FIELD), name))
 			buffer_add_bytes32(to, value);
 	}
 }

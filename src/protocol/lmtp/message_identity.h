@@ -20,8 +20,8 @@
 bool message_origin_of_redirect(struct bytes header, uint8_t origin_r[LMTP_OP_ID_SIZE]);
 /* A digest of HEADER without the fields that an MTA adds at each attempt. It is an origin if HEADER has a queue id. */
 void message_origin_of_header(struct bytes header, uint8_t origin_r[LMTP_OP_ID_SIZE]);
-/* Append the values of HEADER's RECIPIENT_FIELDS. */
-void message_add_recipient_fields(struct bytes header, struct buffer *to);
+/* Append the fields of HEADER that tell how the message has come to its recipient. */
+void message_add_route_fields(struct bytes header, struct buffer *to);
 /* Whether a backend has written the value RECEIVED of a Received field. */
 bool message_was_stored(struct bytes received);
 void message_identity(struct bytes message, const uint8_t origin[LMTP_OP_ID_SIZE], uint8_t id_r[LMTP_OP_ID_SIZE]);

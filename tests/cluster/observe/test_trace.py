@@ -104,9 +104,11 @@ def configured(d, **values):
 @pytest.mark.threads
 @pytest.mark.sanitized
 def test_a_delivery_is_found_by_each_of_its_names(m):
-    word = send(m.front, "one@x", "fred bob nobody", "Received: from id (a (b) id no) by mx (Postfix)\r\n\twith ESMTP id 4ZxK; date\r\nReceived: by x id OLD;")
+    send(m.front, "unqueued@x", "fred nobody")
+    assert sorted(Story(m, "<unqueued@x>").kinds) == ["delivered", "refused", "relayed"]
+    word = send(m.front, "one@x", "fred bob", "Received: from id (a (b) id no) by mx (Postfix)\r\n\twith ESMTP id 4ZxK; date\r\nReceived: by x id OLD;")
     s = Story(m, "<one@x>")
-    assert sorted(s.kinds) == ["delivered", "delivered", "refused", "relayed", "relayed"]
+    assert sorted(s.kinds) == ["delivered", "delivered", "relayed", "relayed"]
     assert {("id=" + e["id"], e["client"], e["from"]) for e in s.events} == {(word, m.front.client, "ann@example.org")}
     assert sorted(name for name, _ in s.seen) == ["user.bob", "user.fred"]
     for name in word, word[3:], "4ZxK":

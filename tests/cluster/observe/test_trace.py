@@ -104,8 +104,7 @@ def configured(d, **values):
 @pytest.mark.threads
 @pytest.mark.sanitized
 def test_a_delivery_is_found_by_each_of_its_names(m):
-    send(m.front, "unqueued@x", "fred nobody")
-    assert sorted(Story(m, "<unqueued@x>").kinds) == ["delivered", "refused", "relayed"]
+    assert Story(m, send(m.front, "refused@x", "nobody fred")).kinds == ["refused"]
     word = send(m.front, "one@x", "fred bob", "Received: from id (a (b) id no) by mx (Postfix)\r\n\twith ESMTP id 4ZxK; date\r\nReceived: by x id OLD;")
     s = Story(m, "<one@x>")
     assert sorted(s.kinds) == ["delivered", "delivered", "relayed", "relayed"]

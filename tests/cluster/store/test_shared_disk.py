@@ -1,4 +1,6 @@
 """A full disk is freed by whichever partition has garbage, on both members, and kept mail is the last to go."""
+import contextlib
+import itertools
 import os
 import re
 
@@ -101,16 +103,24 @@ def test_a_user_leaves_a_server_that_refuses_mail(cluster, is_alone):
 @pytest.mark.parametrize("delay", [0, 86400])
 def test_one_partition_makes_room_for_another(cluster, delay):
     m = cluster("32m", ["other"], expunge_delay=delay)
-    bob, fred = make_user(m, m.master, "bob", "other"), make_user(m, m.master, "fred", "default")
+    pair, bob = [m.members[name] for name in m.servers["small"]], make_user(m, m.master, "bob", "other")
+    make_user(m, m.master, "fred", "default").close()
     assert all(append(bob) for _ in range(60))
     expunge_all(bob)
+
+    def append_at_master():
+        """A full master hands over if its replica has packed sooner."""
+        master = wait_for(lambda: next((d for d in pair if m.is_master(d.name)), None), "there is a master")
+        with contextlib.closing(m.raw(master.imap).login("fred")) as fred:
+            return append(fred)
     for _ in range(75):
-        wait_for(lambda: append(fred), "there is room")
-    assert ("driver.expunged.early" in m.master.text()) == (delay > 0)
+        wait_for(append_at_master, "there is room")
+    removers = [d for d in pair if "driver.expunged.early" in d.text()]
+    assert bool(removers) == (delay > 0)
     wait_for(lambda: m.in_sync_master("small"), "the replica has room, too")
-    for d in m.members["small1"], m.members["small2"]:
-        wait_for(lambda d=d: delay == 0 or has_checkpoint_of_removal(d, m.master, "other"), "a checkpoint follows the early removal")
-    for d in m.members["small1"], m.members["small2"]:
+    for d, remover in itertools.product(pair, removers):
+        wait_for(lambda d=d, remover=remover: has_checkpoint_of_removal(d, remover, "other"), "a checkpoint follows the early removal")
+    for d in pair:
         assert d.stop() == 0
         assert roost(d, "rebuild").stdout.count("rebuilt: ") >= 2
 

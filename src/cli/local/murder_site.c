@@ -44,8 +44,6 @@ void murder_site_add_keys(enum site_file file, struct buffer *to)
 		                   "admin_networks: 127.0.0.1\n");
 	if (file == SITE_FILE_BACKEND || file == SITE_FILE_FRONTEND)
 		buffer_add_str(to, "defaultdomain: " LOCAL_DOMAIN "\nmetadata_server: " FIRST_SERVER "\n");
-	if (file == SITE_FILE_FRONTEND)
-		buffer_add_str(to, "socketmap_splits_aliases: yes\n");
 	new_site_rules_add(to, RULES_ALL, file);
 }
 

@@ -178,8 +178,7 @@ static void add_site_services(struct host_files *h)
 	buffer_add_str(&h->text, "api_listen: *:" SETUP_CONSOLE_PORT "\n"
 	                         "tls_public_dir: " SETUP_PUBLIC_DIR "\nacme_challenge_dir: " SETUP_ACME_DIR "\n"
 	                         "\n# Postfix looks up addresses and checks logins here.\n"
-	                         "socketmap_listen: " SETUP_SOCKETMAP
-	                         "\nsocketmap_splits_aliases: yes\ndovecot_auth_listen: " SETUP_MTA_LOGINS
+	                         "socketmap_listen: " SETUP_SOCKETMAP "\ndovecot_auth_listen: " SETUP_MTA_LOGINS
 	                         "\npolicy_listen: 127.0.0.1:2529\nqueue_socket: /run/roost-queue/socket\n\n");
 	buffer_add_str(&h->text, "# The programs that setup has started on this host, which the frontend checks.\n"
 	                         "mail_programs_file: " SETUP_PROGRAM_LIST "\n\n");

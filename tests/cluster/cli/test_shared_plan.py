@@ -22,6 +22,7 @@ from roost import Murder, status, wait_for
 
 pytestmark = pytest.mark.skipif(not schedule.IS_ACTIVE, reason="the services work in rounds of ten seconds")
 
+NEW_SITE_KEYS = "defaultacl", "domain_admins_keep_names", "socketmap_splits_aliases"
 FIRST, SECOND = "192.0.2.2", "192.0.2.3"
 SERVICE_ADDRESS = "203.0.113.40"
 MUPDATE_PORT = 3905
@@ -268,7 +269,7 @@ def report(site, index, **more):
 
 def test_settings_reach_the_other_host_and_wait_for_its_upgrade(site):
     def knows(*keys):
-        digests = " ".join(hashlib.sha256(key.encode()).hexdigest()[:6] for key in ("defaultacl", "domain_admins_keep_names", *keys))
+        digests = " ".join(hashlib.sha256(key.encode()).hexdigest()[:6] for key in (*NEW_SITE_KEYS, *keys))
         return {"known_keys": digests, "known_keys_at": revision(site.first.setup)["serial"]}
 
     for record, cause in (({}, "would ignore the settings"), (knows(), "does not know quotawarn"), (knows("quotawarn") | {"known_keys_at": 0}, "would ignore")):
@@ -284,7 +285,7 @@ def test_settings_reach_the_other_host_and_wait_for_its_upgrade(site):
 
 
 def test_a_change_that_another_host_cannot_apply_is_undone(site):
-    digests = " ".join(hashlib.sha256(key.encode()).hexdigest()[:6] for key in ("defaultacl", "domain_admins_keep_names", "quotawarn"))
+    digests = " ".join(hashlib.sha256(key.encode()).hexdigest()[:6] for key in (*NEW_SITE_KEYS, "quotawarn"))
     report(site, 1, known_keys=digests, known_keys_at=10 ** 5, fetched=10 ** 5, serial=0, error="its disk is full")
     assert "its disk is full" in site.first.roost("config", "set", "quotawarn", "70", status=1).stderr
     boot(site.second)

@@ -43,7 +43,7 @@ def test_the_interim_copy_avoids_a_full_disk(m, small_disk, monkeypatch, was_use
             set_password(m, OLD)
             assert log_in(m, front, OLD) == "ok"
         disk.fill()
-        records.put("test/large", {"text": "x" * 150_000})  # more than the free pages of its file
+        records.put("alias/large@example.org", {"text": "x" * 150_000})  # more than the free pages of its file
         set_password(m, NEW)
         assert (log_in(m, front, OLD), log_in(m, front, NEW)) == ("no", "ok")
     assert not was_used or "frontend.interim.unwritable" in front.text()

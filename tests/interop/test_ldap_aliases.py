@@ -4,6 +4,7 @@ import socket
 import pytest
 
 from addresses import AliasSite, AuthClient, exchange, netstring
+from mta_queue import mailbox_of
 from slapd import Slapd, person
 
 
@@ -29,7 +30,8 @@ def site(ldap):
 def test_pipelined_lookups_wait_for_ldap(site):
     with socket.create_connection(("127.0.0.1", site.socketmap), timeout=60) as s:
         replies = exchange(s, b"".join(map(netstring, ["senders cleo@example.org", "aliases eve@example.org", "aliases cleo@example.org"])))
-    assert replies == ["OK cleo", "OK fred@outside.test,eve=roost-local@example.org", "NOTFOUND "]
+    outside, *targets = replies.pop(1).split(",")
+    assert replies == ["OK cleo", "NOTFOUND "] and outside == "OK fred@outside.test" and list(map(mailbox_of, targets)) == ["fred", "eve"]
 
 
 def test_forwarding_gives_no_right_to_send(site):

@@ -50,6 +50,8 @@ static bool reaches_target(struct fe_lookup *l, struct bytes address, const stru
 	return reaches;
 }
 
+static const char no_inbox[] = "a user of this alias has no INBOX";
+
 /* NULL: R has its server. */
 static const char *find_obstacle(struct fe_lookup *l, const struct address_target *target, struct fe_recipient *r)
 {
@@ -67,11 +69,11 @@ static const char *find_obstacle(struct fe_lookup *l, const struct address_targe
 		return "the mailbox is not ready, try again later";
 	log_event(LOG_WARNING, "frontend.alias.no_mailbox", LOG_BYTES("alias", trace_censor(l->address)),
 	          LOG_BYTES("target", trace_censor(bytes_of(r->address))));
-	return target->kind == TARGET_FOLDER ? "a shared folder of this alias does not exist"
-	                                     : "a user of this alias has no INBOX";
+	return target->kind == TARGET_FOLDER ? "a shared folder of this alias does not exist" : no_inbox;
 }
 
-static struct fe_recipient route_target(struct fe_lookup *l, const struct address_target *target)
+/* False: the target has no INBOX. *R_R is deferred then. */
+static bool route_target(struct fe_lookup *l, const struct address_target *target, struct fe_recipient *r_r)
 {
 	struct fe_recipient r = { 0 };
 	const char *obstacle;
@@ -86,10 +88,12 @@ static struct fe_recipient route_target(struct fe_lookup *l, const struct addres
 	obstacle = find_obstacle(l, target, &r);
 	if (obstacle != NULL)
 		fe_recipient_defer(&r, obstacle);
-	return r;
+	*r_r = r;
+	return obstacle != no_inbox;
 }
 
-static enum fe_address_result route_targets(struct fe_lookup *l, fe_recipient_fn *add, void *arg)
+/* IS_OWN_ADDRESS: LDAP or SQL has the address for one user, so it is unknown without an INBOX, as their name is. */
+static enum fe_address_result route_targets(struct fe_lookup *l, bool is_own_address, fe_recipient_fn *add, void *arg)
 {
 	const size_t forwards = address_targets_count(&l->targets, TARGET_FORWARD);
 
@@ -101,7 +105,10 @@ static enum fe_address_result route_targets(struct fe_lookup *l, fe_recipient_fn
 
 		if (t->kind == TARGET_FORWARD)
 			continue;
-		r = route_target(l, t);
+		if (!route_target(l, t, &r) && is_own_address) {
+			fe_recipient_fini(&r);
+			return FE_ADDRESS_UNKNOWN;
+		}
 		add(arg, &r);
 	}
 	return forwards < l->targets.count ? FE_ADDRESS_FOUND : FE_ADDRESS_UNKNOWN;
@@ -123,5 +130,7 @@ enum fe_address_result fe_address_route(struct fe_lookup *l, struct bytes addres
 	/* Both addresses of a target have to fit into one command to its backend. */
 	if (result == FE_ADDRESS_FOUND && !l->is_direct && l->address.n > ADDRESS_MAX_LENGTH)
 		return FE_ADDRESS_UNKNOWN;
-	return result == FE_ADDRESS_FOUND ? route_targets(l, add, arg) : result;
+	if (result != FE_ADDRESS_FOUND)
+		return result;
+	return route_targets(l, !is_target && l->has_owner && l->targets.count == 1, add, arg);
 }

@@ -10,7 +10,6 @@
 #include "buffer.h"
 #include "lmtp_command.h"
 
-#define REDIRECT_FIELD "X-Roost-Redirected-By"
 /* An MTA may add these to name the recipient before it has expanded an alias. */
 #define RECIPIENT_FIELDS "Delivered-To Envelope-To X-Envelope-To X-Original-To"
 /* In a backend's Received field, after the server's name. */

@@ -9,6 +9,9 @@
 #include "buffer.h"
 #include "bytes.h"
 
+/* Each redirect of a script adds this field, with the address of its user. */
+#define REDIRECT_FIELD "X-Roost-Redirected-By"
+
 struct mime_limits {
 	size_t parts;  /* most parts looked at; beyond them a multipart's rest is text of its last part */
 	size_t depth;  /* deepest nesting looked at; deeper multiparts are taken for plain text */

@@ -34,9 +34,6 @@ size_t sieve_script_size(const struct sieve_script *s);
 /* The key of its text (suspect.h). */
 uint64_t sieve_script_hash(const struct sieve_script *s);
 
-/* A redirect adds this field, with the user's address. */
-#define SIEVE_LOOP_FIELD "X-Roost-Redirected-By"
-
 /* "local@domain", fit for an envelope. */
 bool sieve_is_address(struct bytes text);
 

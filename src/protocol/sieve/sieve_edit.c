@@ -41,7 +41,7 @@ static bool run_deleteheader(struct sieve_state *r, const struct sieve_node *n)
 	size_t kept = 0;
 
 	/* Loops are found by these. */
-	if (chosen == NULL || words_have(BYTES_LIT("Received Auto-Submitted " SIEVE_LOOP_FIELD), name))
+	if (chosen == NULL || words_have(BYTES_LIT("Received Auto-Submitted " REDIRECT_FIELD), name))
 		return true;
 	for (size_t i = 0; i < h->count && sieve_spend(r, name.n / 16); i++) {
 		struct sieve_field *f = &h->fields[i];

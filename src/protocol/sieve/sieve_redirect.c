@@ -11,7 +11,7 @@ static const char *find_loop(struct sieve_state *r)
 	struct sieve_field *f = NULL;
 	size_t hops = 0;
 
-	while ((f = sieve_field_next(r, h, BYTES_LIT(SIEVE_LOOP_FIELD), f)) != NULL) {
+	while ((f = sieve_field_next(r, h, BYTES_LIT(REDIRECT_FIELD), f)) != NULL) {
 		if (bytes_equal_nocase(sieve_field_text(r, f), r->in->address))
 			return "redirect loop: this user has redirected the message before";
 	}
@@ -81,7 +81,7 @@ static bool redirect_to(struct sieve_state *r, const struct sieve_node *n, struc
 static bool redirect_omits(const struct sieve_state *r, struct bytes name)
 {
 	return bytes_equal_nocase_str(name, "Return-Path") ||
-	       (r->in->is_imap_event && is_site_field(name) && !bytes_equal_nocase_str(name, SIEVE_LOOP_FIELD));
+	       (r->in->is_imap_event && is_site_field(name) && !bytes_equal_nocase_str(name, REDIRECT_FIELD));
 }
 
 static bool run_redirect(struct sieve_state *r, const struct sieve_node *n)
@@ -96,7 +96,7 @@ static bool run_redirect(struct sieve_state *r, const struct sieve_node *n)
 	}
 	if (!check_added_senders(r))
 		return false;
-	sieve_write_field(&b, BYTES_LIT(SIEVE_LOOP_FIELD), r->in->address);
+	sieve_write_field(&b, BYTES_LIT(REDIRECT_FIELD), r->in->address);
 	if (r->in->is_imap_event) /* the site's filter then checks the author */
 		sieve_write_field(&b, BYTES_LIT("X-Roost-Imap-Event"), BYTES_LIT("yes"));
 	sieve_header_write(r, &b, redirect_omits);

@@ -114,18 +114,27 @@ static enum fe_address_result route_targets(struct fe_lookup *l, bool is_own_add
 	return forwards < l->targets.count ? FE_ADDRESS_FOUND : FE_ADDRESS_UNKNOWN;
 }
 
+/* False: ADDRESS has to be resolved first. */
+static bool route_without_lookup(struct frontend *fe, struct bytes address, fe_recipient_fn *add, void *arg)
+{
+	struct fe_recipient r = { 0 };
+
+	if (sources_are_used() || !locations_is_ready(fe->locations))
+		return false;
+	if (fe_lmtp_route(fe, address, &r) != LOCATIONS_FOUND)
+		return false;
+	r.address = bytes_to_str(address);
+	add(arg, &r);
+	return true;
+}
+
 enum fe_address_result fe_address_route(struct fe_lookup *l, struct bytes address, fe_recipient_fn *add, void *arg)
 {
 	const bool is_target = target_address_has_prefix(address);
-	struct fe_recipient r = { 0 };
 	enum fe_address_result result;
 
-	if (!is_target && !sources_are_used() && locations_is_ready(l->fe->locations) &&
-	    fe_lmtp_route(l->fe, address, &r) == LOCATIONS_FOUND) {
-		r.address = bytes_to_str(address);
-		add(arg, &r);
+	if (!is_target && route_without_lookup(l->fe, address, add, arg))
 		return FE_ADDRESS_FOUND;
-	}
 	result = is_target ? fe_target_resolve(l, address) : fe_address_resolve(l, address);
 	/* Both addresses of a target have to fit into one command to its backend. */
 	if (result == FE_ADDRESS_FOUND && !l->is_direct && l->address.n > ADDRESS_MAX_LENGTH)

@@ -49,9 +49,9 @@ static bool may_matter_to_scripts(const struct fe_recipient *r)
 	return r->alias != NULL || strchr(r->address, '+') != NULL;
 }
 
-/* Backends of that release run a user's scripts once for each id, so it has to cover aliases and details. False: a
- * repetition cannot be recognized. */
-static bool write_released_id(const struct fe_lmtp *s, char id[FRONTEND_ID_SIZE])
+/* Backends of that release run a user's scripts once for each id, so it has to cover aliases and details. ID stays
+ * as it is if a repetition cannot be recognized. */
+static void write_released_id(const struct fe_lmtp *s, char id[FRONTEND_ID_SIZE])
 {
 	const struct bytes body = buffer_bytes(&s->body);
 	const bool is_joint = has_joint_rcpt(s);
@@ -59,7 +59,7 @@ static bool write_released_id(const struct fe_lmtp *s, char id[FRONTEND_ID_SIZE]
 	struct buffer text = { 0 };
 
 	if (!has_queue_id(s) && !(is_joint && s->msgid.n > 0))
-		return false;
+		return;
 	for (size_t i = 0; i < s->rcpt_count; i++) {
 		if (is_joint ? begins_joint_rcpt(s, i) : may_matter_to_scripts(&s->rcpts[i]))
 			buffer_add_bytes32(&text, fe_recipient_rcpt(&s->rcpts[i]));
@@ -71,7 +71,6 @@ static bool write_released_id(const struct fe_lmtp *s, char id[FRONTEND_ID_SIZE]
 		abort();
 	buffer_fini(&text);
 	trace_id_write(digest, id);
-	return true;
 }
 
 /* ---- messages without a queue id ---- */
@@ -152,9 +151,9 @@ void fe_lmtp_identify(struct fe_lmtp *s, struct fe_message *m)
 		trace_id_write(id, s->id);
 		/* Some targets of a joint reply may have had the message before the upgrade. */
 		if (has_joint_rcpt(s) && has_queue_id(s))
-			(void)write_released_id(s, m->former_id);
+			write_released_id(s, m->former_id);
 	} else {
-		(void)write_released_id(s, s->id);
+		write_released_id(s, s->id);
 	}
 	memcpy(m->op_id, s->id, sizeof(m->op_id));
 }

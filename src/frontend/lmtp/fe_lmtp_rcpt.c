@@ -3,8 +3,8 @@
 
 #include "alloc.h"
 #include "fe_lmtp_session.h"
-#include "older_daemons.h"
 #include "naming.h"
+#include "older_daemons.h"
 #include "target_address.h"
 
 #define PIPELINED_MAX (64u << 10) /* bytes of waiting commands among which DATA is looked for */

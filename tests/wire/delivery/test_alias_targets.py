@@ -99,6 +99,20 @@ def test_a_deleted_member_is_the_only_bounce(m, name):
     assert list(map(mailbox_of, queued.attempt().bounced)) == [bob] and copies(m, queued.text, ann, bob) == [1, 0]
 
 
+def test_waiting_mail_follows_its_account_and_not_the_name(m, name):
+    ann, bob, cid, dan = add_users(m, name, "ann", "bob", "cid", "dan")
+    queued = Queued(m, note(name("order")), [add_alias(m, name("sales"), ann, bob, cid, dan)])
+    queued.attempt([address for address in queued.waiting if mailbox_of(address) == ann], loses_replies=True)
+    m.roost("user", "move", ann, "backendb")
+    m.roost("user", "move", bob, "backenda")
+    m.roost("user", "rename", cid, renamed := name("sid"))
+    m.roost("user", "delete", dan)
+    m.create_account(dan, "backenda")
+    m.wait_for_frontend()
+    assert not queued.attempt().waiting and list(map(mailbox_of, queued.bounced)) == [dan]
+    assert copies(m, queued.text, ann, bob, renamed, dan) == [1, 1, 1, 0]
+
+
 def test_a_queued_folder_keeps_its_mail_through_a_rename(m, name):
     [ann], old, new = add_users(m, name, "ann"), name("Orders"), name("Old")
     m.roost("folder", "create", old)

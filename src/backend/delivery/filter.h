@@ -35,11 +35,12 @@ struct absent_mailbox {
 	const char *refusal; /* the limit that has prevented its creation; NULL: none */
 };
 
-/* What the filters of one delivery have in common. Zero it, and set OP_ID. */
+/* What the filters of one delivery have in common. Zero it, and set the first two. */
 struct filter_delivery {
-	struct bytes op_id;       /* may be empty */
-	struct bytes id;          /* random; empty: not needed yet */
-	struct bytes body_digest; /* empty: not needed yet */
+	struct bytes op_id;          /* may be empty */
+	bool are_older_daemons_gone; /* so all servers read the `delivery` of a job */
+	struct bytes id;             /* random; empty: not needed yet */
+	struct bytes body_digest;    /* empty: not needed yet */
 };
 
 /* Zero it, and set the first group. */

@@ -71,6 +71,35 @@ static struct placement *find_placement(const struct planning *p, struct bytes m
 	return place;
 }
 
+static bool jobs_name_delivery(const struct filter *f)
+{
+	return f->delivery != NULL && f->delivery->are_older_daemons_gone;
+}
+
+/* Whether mail for the mailbox M, which is on this server, may be filtered by other scripts than those of F. */
+static bool has_other_scripts(struct filter *f, const struct filter_mailbox *m)
+{
+	const struct names names = mail_names(&f->backend->mail, BYTES_NONE, false);
+	struct buffer owner = { 0 };
+	const bool is_personal = names_owner(&names, m->name, &owner);
+	struct bytes script;
+
+	buffer_fini(&owner);
+	if (is_personal)
+		return !names_same_owner(m->name, f->decision.inbox);
+	return m->id != f->inbox && filter_folder_script(f->backend, f->view, m->id, &script);
+}
+
+static bool can_file_at_once(struct filter *f, const struct sieve_action *action, const struct filter_mailbox *m)
+{
+	if (m->id == 0 || partition_of(m->id) != partition_of(f->inbox))
+		return false;
+	if (f->decision.filing_count > 0 && !bytes_equal(action->header, f->header))
+		return false;
+	/* Under the delivery's own id, the copy would count as the decision of those scripts (append_twin_id()). */
+	return !jobs_name_delivery(f) || !has_other_scripts(f, m);
+}
+
 /* Two names may mean one mailbox, which gets the message once (RFC 5228 section 2.10.3). */
 static struct placement *place_message(struct planning *p, const struct sieve_action *action,
                                        const struct filter_mailbox *m)
@@ -82,13 +111,14 @@ static struct placement *place_message(struct planning *p, const struct sieve_ac
 		return place;
 	place = arena_alloc(&f->scratch, sizeof(*place));
 	*place = (struct placement){ .mailbox = m->name, .next = p->placements };
-	if (m->id != 0 && partition_of(m->id) == partition_of(f->inbox) &&
-	    (f->decision.filing_count == 0 || bytes_equal(action->header, f->header))) {
+	if (can_file_at_once(f, action, m)) {
 		place->filing = add_filing(f, action, m);
 	} else {
 		p->job_ids[p->job_count] = filter_filing_job_id(f, m->name);
 		place->job = add_outbox_job(p, OUTBOX_FILE, action);
 		place->job->mailbox = m->name;
+		if (jobs_name_delivery(f))
+			place->job->delivery = filter_hex(&f->scratch, f->delivery->op_id);
 	}
 	return p->placements = place;
 }

@@ -530,7 +530,8 @@ static void free_filter(void *arg)
 }
 
 void filtered_delivery_submit(struct client *c, struct submission *sub, struct bytes sender,
-                              struct filtered_recipient *recipients, submission_fn *answered)
+                              bool are_older_daemons_gone, struct filtered_recipient *recipients,
+                              submission_fn *answered)
 {
 	const struct intent_append *in = &sub->intent.append;
 	struct filtering *x = arena_alloc(&sub->arena, sizeof(*x));
@@ -539,6 +540,7 @@ void filtered_delivery_submit(struct client *c, struct submission *sub, struct b
 		.sub = sub, .backend = backend_of(c->shard), .recipients = recipients, .count = in->target_count
 	};
 	x->delivery.op_id = in->op_id;
+	x->delivery.are_older_daemons_gone = are_older_daemons_gone;
 	x->to = arena_array(&sub->arena, x->count, sizeof(*x->to));
 	x->targets = arena_array(&sub->arena, x->count, sizeof(*x->targets));
 	for (size_t i = 0; i < x->count; i++) {

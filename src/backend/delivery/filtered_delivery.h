@@ -22,6 +22,7 @@ struct filtered_recipient {
 /* As client_submit(), for an INTENT_APPEND. RECIPIENTS has one for each of its targets, and is in its arena, as SENDER
  * is. Each target gets its own result; the answer's is OK. */
 void filtered_delivery_submit(struct client *c, struct submission *sub, struct bytes sender,
-                              struct filtered_recipient *recipients, submission_fn *answered);
+                              bool are_older_daemons_gone, struct filtered_recipient *recipients,
+                              submission_fn *answered);
 
 #endif

@@ -237,6 +237,7 @@ static struct bytes owner_of_target(const struct backend *b, struct bytes mailbo
 struct unparsed_delivery {
 	struct submission *sub;
 	struct bytes sender;
+	bool has_origin; /* a frontend names it once no older daemon is left */
 };
 
 /* loop_fn on any thread. */
@@ -275,7 +276,7 @@ static void submit_delivery(void *arg)
 	}
 	crash_enter_client(&scope, &s->client);
 	if (s->filtered != NULL)
-		filtered_delivery_submit(&s->client, d->sub, d->sender, s->filtered, delivered);
+		filtered_delivery_submit(&s->client, d->sub, d->sender, d->has_origin, s->filtered, delivered);
 	else
 		client_submit(&s->client, d->sub, delivered);
 	crash_leave(&scope);
@@ -285,7 +286,7 @@ static void parse_and_submit(struct lmtp_session *s, struct submission *sub)
 {
 	struct unparsed_delivery *d = arena_alloc(&sub->arena, sizeof(*d));
 
-	*d = (struct unparsed_delivery){ sub, arena_copy(&sub->arena, s->from) };
+	*d = (struct unparsed_delivery){ sub, arena_copy(&sub->arena, s->from), s->origin_id.n > 0 };
 	if (sub->body.n > NEW_MESSAGE_MAX_ON_LOOP) {
 		(void)pool_run(s->client.shard->loop, POOL_DELIVERY, sub->intent.append.targets[0].owner,
 		               parse_delivery, submit_delivery, d);

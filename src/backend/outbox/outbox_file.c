@@ -1,4 +1,4 @@
-/* outbox_file.c - the job's id is the delivery's, so a second attempt finds the first one's message. */
+/* outbox_file.c - a filing has an operation id, so a second attempt finds the first one's message. */
 #include "outbox_file.h"
 
 #include "arena_grow.h"
@@ -78,6 +78,28 @@ enum attempt outbox_file_result(enum store_result result, struct fault *why)
 	                                                                                  : ATTEMPT_LATER;
 }
 
+/* The parts of an id are separated by dots, and counted from 0. */
+static struct bytes part_of_xfile_id(struct bytes id, unsigned index)
+{
+	while (index-- > 0)
+		(void)bytes_cut(&id, '.');
+	return bytes_cut(&id, '.');
+}
+
+/* Empty: ID is malformed. */
+static struct bytes op_id_of_filing(struct bytes id, struct arena *a)
+{
+	const struct bytes hex = part_of_xfile_id(id, 2);
+	const size_t size = hex.n / 2;
+	uint8_t delivery[OP_ID_MAX];
+
+	if (!bytes_starts(id, BYTES_LIT(XFILE_DELIVERY)))
+		return id;
+	if (size == 0 || size > OP_ID_MAX || !bytes_read_hex(hex, delivery, size))
+		return BYTES_NONE;
+	return append_twin_id(bytes_make(delivery, size), arena_alloc(a, OP_ID_MAX));
+}
+
 static const struct intent_origin *origin_of_filing(const struct bytes *words, struct arena *a)
 {
 	struct intent_origin *origin = arena_alloc(a, sizeof(*origin));
@@ -87,10 +109,10 @@ static const struct intent_origin *origin_of_filing(const struct bytes *words, s
 		                          .via = BYTES_LIT("outbox"),
 		                          .began_ns = clock_mono_ns() };
 	if (bytes_starts(origin->job, BYTES_LIT(XFILE_NOTICE))) {
-		const struct bytes rest = bytes_from(origin->job, sizeof(XFILE_NOTICE) - 1);
-
-		origin->job = bytes_sub(rest, 0, bytes_find(rest, '.'));
+		origin->job = part_of_xfile_id(origin->job, 1);
 		origin->via = BYTES_LIT("notice");
+	} else if (bytes_starts(origin->job, BYTES_LIT(XFILE_DELIVERY))) {
+		origin->job = part_of_xfile_id(origin->job, 1);
 	}
 	return origin;
 }
@@ -98,6 +120,7 @@ static const struct intent_origin *origin_of_filing(const struct bytes *words, s
 enum attempt outbox_file_prepare(struct backend *b, const struct bytes words[XFILE_WORDS], struct arena *a,
                                  struct intent *in_r, struct fault *why)
 {
+	const struct bytes op_id = op_id_of_filing(words[XFILE_ID], a);
 	struct append_target *t = arena_zalloc(a, sizeof(*t));
 	struct new_message message;
 	enum store_result found;
@@ -106,9 +129,9 @@ enum attempt outbox_file_prepare(struct backend *b, const struct bytes words[XFI
 	struct mailbox m;
 	uint64_t date;
 
-	if (!bytes_to_u64(words[XFILE_DATE], UINT32_MAX, &date) || words[XFILE_ID].n == 0 ||
-	    words[XFILE_MESSAGE].n == 0 || words[XFILE_USER].n == 0 ||
-	    words[XFILE_USER].n > sizeof(FOLDER_USER) + MAILBOX_NAME_MAX || words[XFILE_MAILBOX].n > MAILBOX_NAME_MAX)
+	if (!bytes_to_u64(words[XFILE_DATE], UINT32_MAX, &date) || op_id.n == 0 || words[XFILE_MESSAGE].n == 0 ||
+	    words[XFILE_USER].n == 0 || words[XFILE_USER].n > sizeof(FOLDER_USER) + MAILBOX_NAME_MAX ||
+	    words[XFILE_MAILBOX].n > MAILBOX_NAME_MAX)
 		return outbox_file_result(STORE_BAD, why);
 	t->internaldate = (int64_t)date;
 	t->mailbox = mailbox_to_file_in(b, words, a);
@@ -126,7 +149,7 @@ enum attempt outbox_file_prepare(struct backend *b, const struct bytes words[XFI
 		                 .origin = origin_of_filing(words, a),
 		                 .append = { .targets = t,
 		                             .target_count = 1,
-		                             .op_id = words[XFILE_ID],
+		                             .op_id = op_id,
 		                             .body = message.body,
 		                             .structure = message.structure } };
 	return ATTEMPT_DONE;

@@ -8,6 +8,8 @@
 enum xfile_word { XFILE_ID, XFILE_USER, XFILE_MAILBOX, XFILE_FLAGS, XFILE_DATE, XFILE_MESSAGE, XFILE_WORDS };
 /* The id of a notice about a submission is this, the submission's id, a dot and a number. */
 #define XFILE_NOTICE "notice."
+/* The id of a job that has a `delivery` is this, the job's own id, a dot and that delivery. */
+#define XFILE_DELIVERY "of."
 
 /* Do it, on whichever server. Within a job's turn. */
 enum attempt outbox_file(struct outbox *o, const struct bytes words[XFILE_WORDS], struct arena *a, struct fault *why);

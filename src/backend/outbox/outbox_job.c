@@ -10,8 +10,15 @@ static bool job_sends_mail(enum outbox_kind kind)
 	return kind == OUTBOX_REDIRECT || kind == OUTBOX_REPLY;
 }
 
-/* The fallback and the operator's mark take fields that the job's kind does not use, so that older members can still
- * read the job. */
+static void write_job_recipients(struct buffer *to, const struct bytes *recipients, size_t count)
+{
+	buffer_add_u32le(to, (uint32_t)count);
+	for (size_t i = 0; i < count; i++)
+		buffer_add_bytes32(to, recipients[i]);
+}
+
+/* The fallback, the delivery and the operator's mark take fields that the job's kind does not use, so that older
+ * members can still read the job. */
 void outbox_job_write(struct buffer *to, const struct outbox_job *job)
 {
 	buffer_add_u8(to, (uint8_t)job->kind);
@@ -24,9 +31,10 @@ void outbox_job_write(struct buffer *to, const struct outbox_job *job)
 	buffer_add_bytes32(to,
 	                   job_sends_mail(job->kind) && job->is_operators ? BYTES_LIT(OPERATORS_MARK) : job->mailbox);
 	buffer_add_bytes32(to, job->kind == OUTBOX_REDIRECT ? job->fallback : job->flags);
-	buffer_add_u32le(to, (uint32_t)job->recipient_count);
-	for (size_t i = 0; i < job->recipient_count; i++)
-		buffer_add_bytes32(to, job->recipients[i]);
+	if (job->kind == OUTBOX_FILE)
+		write_job_recipients(to, &job->delivery, job->delivery.n > 0);
+	else
+		write_job_recipients(to, job->recipients, job->recipient_count);
 	if (job->mailboxid.n > 0)
 		buffer_add_bytes32(to, job->mailboxid);
 }
@@ -59,6 +67,11 @@ bool outbox_job_read(struct bytes value, struct arena *a, struct outbox_job *job
 	for (size_t i = 0; i < count; i++) {
 		if (!cursor_bytes32(&c, value.n, &recipients[i]))
 			return false;
+	}
+	job_r->delivery = BYTES_NONE;
+	if (kind == OUTBOX_FILE && count > 0) {
+		job_r->delivery = recipients[0];
+		job_r->recipient_count = 0;
 	}
 	job_r->mailboxid = BYTES_NONE;
 	return cursor_at_end(&c) || (cursor_bytes32(&c, value.n, &job_r->mailboxid) && cursor_at_end(&c));

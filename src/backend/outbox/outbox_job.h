@@ -38,6 +38,8 @@ struct outbox_job {
 	/* REDIRECT, FILE: the id under which the message goes into the INBOX if the job fails, so that several jobs
 	 * bring it there once. Empty: the job's own id. OUTBOX_KEPT: it is there already. */
 	struct bytes fallback;
+	/* FILE: the delivery's operation id in hexadecimal, so that MAILBOX stores the message once. May be empty. */
+	struct bytes delivery;
 	bool is_operators; /* REDIRECT, REPLY: the script is the operator's, so the user's limits and lock do not apply
 	                    */
 };

@@ -171,11 +171,20 @@ static enum attempt follow_job_user(struct job_work *w)
 	return ATTEMPT_DONE;
 }
 
+static struct bytes id_of_filing(struct job_work *w)
+{
+	if (w->job.mailbox.n == 0 && w->job.fallback.n > 0)
+		return w->job.fallback;
+	if (w->job.delivery.n == 0)
+		return bytes_of(w->at->id);
+	return bytes_of(arena_printf(&w->arena, XFILE_DELIVERY "%s.%.*s", w->at->id, BYTES_FMT(w->job.delivery)));
+}
+
 static enum attempt attempt_filing(struct job_work *w)
 {
 	const enum attempt found = follow_job_user(w);
 	const struct bytes date = bytes_of(arena_printf(&w->arena, "%lld", (long long)w->message.internaldate));
-	const struct bytes id = w->job.mailbox.n == 0 && w->job.fallback.n > 0 ? w->job.fallback : bytes_of(w->at->id);
+	const struct bytes id = id_of_filing(w);
 	const struct bytes words[XFILE_WORDS] = { id,           w->job.user, w->job.mailbox,
 		                                  w->job.flags, date,        buffer_bytes(&w->text) };
 

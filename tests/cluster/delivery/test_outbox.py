@@ -142,7 +142,9 @@ def test_filing_elsewhere_follows_rights_and_quota(m, owner):
 def test_only_servers_file_and_each_id_once(m):
     command = 'XFILE "0123" "bob" "%s" "" "1" {19+}\r\nSubject: xfiled\r\n\r\n'
     for account, text, answer in [("bob", command % "user.bob", "NO [NOPERM]"), ("backenda", 'XFILE "1"', "BAD"),
-                                  ("backenda", command % ".outbox", "NO"), *[("backenda", command % "user.bob", "OK")] * 2]:
+                                  ("backenda", command % ".outbox", "NO"), *[("backenda", command % "user.bob", "OK")] * 2,
+                                  *[("backenda", command.replace("0123", f"of.0123{delivery}") % "user.bob", "NO [CANNOT]")
+                                    for delivery in ("", ".", ".a", ".abc", ".zz", "." + "ab" * 65)]]:
         with contextlib.closing(m.raw(m.b.imap)) as c:
             c.login(account)
             assert c.cmd(text)[1].startswith(answer)

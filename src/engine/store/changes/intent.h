@@ -231,6 +231,11 @@ struct intent_append {
 	struct bytes also_id;   /* empty: none; else done, too, where it was done under this one */
 };
 
+/* The id under which a job of the outbox stores the message of the delivery OP_ID. A mailbox stores the message under
+ * only one of the two ids, but only OP_ID keeps its scripts from running. The twin of the twin is OP_ID, which must
+ * have 1 to OP_ID_MAX bytes. The result is in TO. */
+struct bytes append_twin_id(struct bytes op_id, uint8_t to[static OP_ID_MAX]);
+
 /* Add several messages to one mailbox together, all or none, and take out one message elsewhere, or there, with them.
  * answer.new_uids: one range; answer.uids: the message that went. OK, NO_MAILBOX (answer.no_target: it is the target
  * that is missing); CONFLICT: the message to be replaced is gone; LIMIT: keywords, UIDs, or more bytes than PLACE_MOST

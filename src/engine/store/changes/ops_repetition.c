@@ -29,11 +29,38 @@ static uint32_t noted_uid(struct store_turn *turn, const struct intent_append *i
 	return 0;
 }
 
+static bool is_uid_of_message(uint32_t uid)
+{
+	return uid != 0 && uid != UID_OF_REJECTED && uid != UID_OF_FILTERED;
+}
+
+struct bytes append_twin_id(struct bytes op_id, uint8_t to[static OP_ID_MAX])
+{
+	memcpy(to, op_id.p, op_id.n);
+	to[0] ^= UINT8_MAX;
+	return bytes_make(to, op_id.n);
+}
+
+/* Sets *UID_R only if it is true. */
+static bool was_stored_as_twin(struct store_turn *turn, const struct intent_append *in, mailbox_id_t mailbox,
+                               uint32_t *uid_r)
+{
+	uint8_t twin[OP_ID_MAX];
+	uint32_t uid;
+
+	if (in->op_id.n == 0 || !was_noted(turn, append_twin_id(in->op_id, twin), mailbox, &uid))
+		return false;
+	if (!is_uid_of_message(uid))
+		return false;
+	*uid_r = uid;
+	return true;
+}
+
 bool repetition_was_stored(struct store_turn *turn, const struct intent_append *in, mailbox_id_t mailbox,
                            uint32_t *uid_r)
 {
 	*uid_r = noted_uid(turn, in, mailbox);
-	return *uid_r != 0 && *uid_r != UID_OF_REJECTED && *uid_r != UID_OF_FILTERED;
+	return is_uid_of_message(*uid_r) || was_stored_as_twin(turn, in, mailbox, uid_r);
 }
 
 /* The keys that scripts choose have no '/'. */
@@ -67,10 +94,14 @@ static bool may_have_lost_memories(struct store_turn *turn, const struct intent_
 bool repetition_was_served(struct store_turn *turn, const struct intent_append *in, struct append_target *t,
                            mailbox_id_t mailbox)
 {
-	const bool was_stored = repetition_was_stored(turn, in, mailbox, &t->uid);
 	const struct append_decision *d = t->decision;
 	const struct bytes inbox = d != NULL ? d->inbox : t->inbox;
+	const uint32_t uid = noted_uid(turn, in, mailbox);
+	const bool was_stored = is_uid_of_message(uid);
 
+	t->uid = uid;
+	if (d == NULL && !was_stored && was_stored_as_twin(turn, in, mailbox, &t->uid))
+		return true;
 	if (t->uid == 0 || t->uid == UID_OF_REJECTED)
 		return false;
 	if (t->route.n == 0 || (was_stored && d == NULL))

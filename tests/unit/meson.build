@@ -20,8 +20,8 @@ unit_wraps = {
 # These take seconds. They start first.
 unit_slow = ['backup', 'checkpoint', 'compact', 'journal', 'pack', 'pack_crash']
 # These are too slow for `make test`. CI runs them with the sanitizers.
-unit_not_smoke = ['attribute', 'digest', 'fulltext', 'keywords', 'kv_erase', 'ledger', 'list_ranges', 'loop_watch', 'mentions', 'modseq', 'pack',
-  'pack_crash', 'password_hash', 'quota', 'recent', 'server_index', 'sieve_language', 'sort_keys']
+unit_not_smoke = ['attribute', 'backup', 'compact', 'digest', 'fulltext', 'keywords', 'kv_erase', 'ledger', 'list_ranges', 'log', 'loop_watch', 'mentions',
+  'modseq', 'net', 'operation', 'pack', 'pack_crash', 'parcel', 'password_hash', 'quota', 'recent', 'repository', 'server_index', 'sieve_language', 'sort_keys']
 # These use a real disk, also when TMPDIR is in memory, where reserving large segments is expensive.
 unit_on_disk = ['digest', 'modseq', 'store']
 # With this variable, exhaustive tests try only a sample. CI tries everything, with the sanitizers.

@@ -201,7 +201,6 @@ def test_the_api_shows_the_warning_of_a_revocation(m):
     assert "Roost-Warning" not in api.request("GET", "/users/ann").headers
 
 
-@pytest.mark.smoke
 def test_a_strict_revocation_fails_until_an_unreachable_frontend_is_forgotten(m):
     api = Api(f"127.0.0.1:{m.front.api}", basic("admin", PASSWORD))
     lose_unreachable_frontend(m)
@@ -215,7 +214,6 @@ def test_a_strict_revocation_fails_until_an_unreachable_frontend_is_forgotten(m)
     assert (r.returncode, r.stderr) == (0, "")
 
 
-@pytest.mark.smoke
 def test_on_a_site_the_advice_names_the_host(m):
     host = planned(1, frontend="remote")
     write_joined(m, [host])

@@ -178,7 +178,7 @@ def check_loss(site, name, origin, is_direct):
             expect(p, [a for a in accesses if a.form != "request"], lambda a: survives(a) or returns(a))
 
 
-@pytest.mark.smoke("app-password-password", "entry-locked-source", "line-file", "password-password", "session-end-password")
+@pytest.mark.smoke("entry-locked-source", "password-password")
 @pytest.mark.threads("entry-deleted-source")
 @every_loss
 def test_a_loss_ends_what_rests_on_it_and_nothing_comes_back(site, name, origin):

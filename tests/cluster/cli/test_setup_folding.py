@@ -9,8 +9,6 @@ import pytest
 
 from roost import ROOT
 
-pytestmark = pytest.mark.smoke
-
 # Each message is preceded by a line with its length.
 DRIVER = f"""local folding = dofile('{ROOT}/src/cli/setup/programs/files/rspamd-folding.lua')
 for length in io.lines() do
@@ -105,12 +103,14 @@ def test_signed_and_unknown_parts_stay(part):
     assert alone == part and part in among_others and among_others.count(LONG) == part.count(LONG)
 
 
+@pytest.mark.smoke
 def test_the_limit_is_exact():
     fitting = lines(b"Subject: " + b"x" * 989, b"", b"y" * 998, b"")
     assert fold(fitting) == [fitting]
     assert all(longest_line(text) <= 998 for text in fold(fitting.replace(b"x", b"xx", 1), fitting.replace(b"y", b"yy", 1)))
 
 
+@pytest.mark.smoke
 def test_a_field_is_folded_at_the_best_place():
     values = [LONG, b",".join([b"someone@example.net"] * 100), "€".encode() * 1000]
     words, addresses, characters = (text.decode() for text in fold(*(b"To:" + value for value in values)))

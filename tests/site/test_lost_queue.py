@@ -74,21 +74,23 @@ def receive(site, recipient):
 def test_another_host_sends_what_waited_and_the_returning_host_does_not(site):
     second = site.hosts["second"]
     site.put_script("bob", 'require "copy"; redirect :copy "pat@slow.example";')
-    site.sh("roost alias add away@example.org --forward pat@slow.example")
+    site.add_user("dan")
+    site.stored("dan", site.deliver("dan@example.org", body="A long line.\r\n" * 200))
+    site.sh("roost alias add away@example.org --forward pat@slow.example; roost alias add team@example.org fred dan; roost quota set dan 1K")
     site.slow.server.is_down = True
     held = submit(site, ["held@slow.example"])
     wait_for(lambda: list(queued(second).values()) == ["deferred"], "the deferral")
     site.sh("roost queue hold --to held@slow.example")
     partly_sent = submit(site, ["pat@example.net", "pat@slow.example", "fred@example.org"], 465, body="A long line of text.\r\n" * 60000)
-    forwarded = receive(site, "away@example.org")
+    forwarded, for_team = receive(site, "away@example.org"), receive(site, "team@example.org")
     second.sh(f"echo 'Subject: {(from_program := new_subject())}' | sendmail -f fred@example.org pat@slow.example")
-    wait_for(lambda: sorted(queued(second).values()) == ["deferred"] * 3 + ["hold"], "the deferrals")
+    wait_for(lambda: sorted(queued(second).values()) == ["deferred"] * 4 + ["hold"], "the deferrals")
     site.stored("fred", partly_sent)
 
     # Postfix never tries the last ones, so only the milter's copies exist.
     second.sh("postconf master_service_disable=qmgr/unix; postfix reload")
     untried, local = submit(site, ["pat@slow.example"], body="The filter replaces this body. " * 200), receive(site, "bob@example.org")
-    wait_for(lambda: copies(second)["copied"] >= 6, "a later scan")
+    wait_for(lambda: copies(second)["copied"] >= 7, "a later scan")
     second.sh("postconf -X master_service_disable; sync /etc/postfix /etc/postfix/main.cf")
     ids = queued(second)
     second.cut_power()
@@ -101,6 +103,8 @@ def test_another_host_sends_what_waited_and_the_returning_host_does_not(site):
     mail = site.slow.received("pat@slow.example", forwarded)
     assert mail.spf == "pass" and mail.sealers and "example.net" in mail.signers
     site.stored("bob", local)
+    wait_for(lambda: "roost=dan=" in site.sh("postqueue -j"), "the first host has the mail for the full mailbox")
+    site.sh("roost quota set dan 1G; postqueue -f")
     wait_for(lambda: queued(site.host) == {queue_id: "hold" for queue_id, name in ids.items() if name == "hold"}, "only the held message is left")
     assert "at front2 (taken over)" in site.sh(f"roost trace '{untried}@example.org' || true")
     wait_for(lambda: "queue_not_copied" in problems(site), "the warning about the single host", 120)
@@ -112,8 +116,8 @@ def test_another_host_sends_what_waited_and_the_returning_host_does_not(site):
     for subject in held, partly_sent, from_program, untried, forwarded, local:
         site.slow.received("held@slow.example" if subject == held else "pat@slow.example", subject)
     assert len(site.provider.mails(partly_sent)) == 1
-    site.stored("fred", partly_sent)
-    site.stored("bob", local)
+    for user, subject in ("fred", partly_sent), ("bob", local), ("fred", for_team), ("dan", for_team):
+        site.stored(user, subject)
 
 
 def alert(site, subject):

@@ -78,11 +78,13 @@ static void follow_names(struct story *s, struct story_event *e)
 	const struct bytes *text = e->line.text;
 
 	if (!e->is_told && !is_story_name(s, text[TRACE_ID]) && !is_story_name(s, text[TRACE_MSGID]) &&
-	    !is_story_name(s, text[TRACE_QUEUE]) && !is_story_name(s, text[TRACE_JOB]))
+	    !is_story_name(s, text[TRACE_QUEUE]) && !is_story_name(s, text[TRACE_JOB]) &&
+	    !is_story_name(s, text[TRACE_RCPT_ID]))
 		return;
 	e->is_told = true;
 	story_add_name(s, text[TRACE_MSGID]);
 	story_add_name(s, text[TRACE_JOB]);
+	story_add_name(s, text[TRACE_RCPT_ID]);
 	/* The id of an IMAP command is also that of other messages. */
 	if (bytes_equal_str(text[TRACE_VIA], "LMTP") || trace_is_of_mta(&e->line))
 		story_add_name(s, text[TRACE_ID]);

@@ -3,6 +3,7 @@
 #include "fe_lmtp_session.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "alloc.h"
 #include "clock.h"
@@ -32,6 +33,7 @@ void fe_lmtp_reset(struct fe_lmtp *s)
 	s->no_room = NULL;
 	s->unfinished_hash = 0;
 	s->probe_id[0] = '\0';
+	s->refusal_id[0] = '\0';
 	buffer_fini(&s->from);
 	buffer_fini(&s->waiting);
 	buffer_fini(&s->msgid);
@@ -65,6 +67,8 @@ void fe_lmtp_verdict(struct fe_lmtp *s, struct bytes recipient, const struct fe_
 	struct bytes why = bytes_of(text);
 	struct arena a = { 0 };
 
+	if (text[0] != '2' && s->refusal_id[0] == '\0')
+		memcpy(s->refusal_id, s->id, sizeof(s->refusal_id));
 	if (bytes_ends(why, bytes_of(s->id)))
 		why.n = bytes_rfind(why, ' ');
 	if (target != NULL && text[0] != '2')
@@ -83,7 +87,8 @@ void fe_lmtp_verdict(struct fe_lmtp *s, struct bytes recipient, const struct fe_
 	                  [TRACE_CLIENT] = bytes_of(conn_peer(s->line.conn)),
 	                  [TRACE_VIA] = BYTES_LIT("LMTP"),
 	                  [TRACE_SERVER] = bytes_of(target != NULL ? target->server : NULL),
-	                  [TRACE_WHY] = text[0] == '2' ? BYTES_NONE : why },
+	                  [TRACE_WHY] = text[0] == '2' ? BYTES_NONE : why,
+	                  [TRACE_RCPT_ID] = strcmp(s->refusal_id, s->id) != 0 ? bytes_of(s->refusal_id) : BYTES_NONE },
 		.number = { [TRACE_SIZE] = s->size, [TRACE_DUR] = (clock_mono_ns() - s->mail_ns) / 1000 },
 	});
 	buffer_fini(&user);

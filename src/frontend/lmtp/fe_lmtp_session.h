@@ -49,6 +49,7 @@ struct fe_lmtp {
 
 	/* For the log, from MAIL on: */
 	char id[FRONTEND_ID_SIZE];
+	char refusal_id[FRONTEND_ID_SIZE]; /* ID at the first refusal, since the message changes ID; empty: none */
 	uint64_t mail_ns, size;
 	struct buffer msgid, queue;
 };

@@ -62,6 +62,7 @@ const char *const trace_text_keys[TRACE_TEXTS] = {
 	[TRACE_VIA] = "via",
 	[TRACE_SERVER] = "server",
 	[TRACE_WHY] = "why",
+	[TRACE_RCPT_ID] = "rcpt_id",
 };
 
 const char *const trace_number_keys[TRACE_NUMBERS] = {

@@ -67,6 +67,7 @@ enum trace_text {
 	TRACE_VIA,
 	TRACE_SERVER,
 	TRACE_WHY,
+	TRACE_RCPT_ID,
 	TRACE_TEXTS,
 };
 

@@ -68,7 +68,7 @@ static bool line_matches(const struct trace_search *s, const struct trace_line *
 	} fields[] = {
 		{ TRACE_ID, TERM_NAME },   { TRACE_MSGID, TERM_NAME },   { TRACE_QUEUE, TERM_NAME },
 		{ TRACE_JOB, TERM_NAME },  { TRACE_MBOX, TERM_MAILBOX }, { TRACE_OLD_MBOX, TERM_MAILBOX },
-		{ TRACE_USER, TERM_USER }, { TRACE_FROM, TERM_FROM },
+		{ TRACE_USER, TERM_USER }, { TRACE_FROM, TERM_FROM },    { TRACE_RCPT_ID, TERM_NAME },
 	};
 
 	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {

@@ -104,18 +104,25 @@ def configured(d, **values):
 @pytest.mark.threads
 @pytest.mark.sanitized
 def test_a_delivery_is_found_by_each_of_its_names(m):
-    assert Story(m, send(m.front, "refused@x", "nobody fred")).kinds == ["refused"]
-    word = send(m.front, "one@x", "fred bob", "Received: from id (a (b) id no) by mx (Postfix)\r\n\twith ESMTP id 4ZxK; date\r\nReceived: by x id OLD;")
+    word = send(m.front, "one@x", "fred bob nobody", "Received: from id (a (b) id no) by mx (Postfix)\r\n\twith ESMTP id 4ZxK; date\r\nReceived: by x id OLD;")
     s = Story(m, "<one@x>")
-    assert sorted(s.kinds) == ["delivered", "delivered", "relayed", "relayed"]
-    assert {("id=" + e["id"], e["client"], e["from"]) for e in s.events} == {(word, m.front.client, "ann@example.org")}
+    assert sorted(s.kinds) == ["delivered", "delivered", "refused", "relayed", "relayed"]
+    refusal = "id=" + s.events[0]["id"]
+    assert {("id=" + e["id"], e["client"], e["from"]) for e in s.events} == {(name, m.front.client, "ann@example.org") for name in (word, refusal)}
     assert sorted(name for name, _ in s.seen) == ["user.bob", "user.fred"]
-    for name in word, word[3:], "4ZxK":
+    for name in word, word[3:], refusal, "4ZxK":
         assert Story(m, name).events == s.events
     assert "Nothing was found" in roost(m.cli, "trace", "OLD", status=1).stdout
     line = rf"info mail.message.delivered name=b1 {word} msgid=one@x from=ann@example.org to=bob user=bob mbox=user.bob queue=4ZxK .* uid=.* size=.* dur="
     wait_for(lambda: re.search(line, m.b.text()), "it is logged")
     assert Story(m, send(master(m), "one@x")).kinds == s.kinds + ["duplicate"]
+
+
+def test_a_refusal_is_not_told_of_the_connections_next_message(m):
+    with contextlib.closing(Lmtp(f"127.0.0.1:{m.front.lmtp}")) as c:
+        for msgid, to in ("with-refusal@x", ["nobody", "fred"]), ("without-refusal@x", ["fred"]):
+            c.deliver("ann@example.org", to, f"Message-ID: <{msgid}>\r\n\r\ntext\r\n".encode())
+    assert ["refused" in Story(m, msgid).kinds for msgid in ("<with-refusal@x>", "<without-refusal@x>")] == [True, False]
 
 
 @pytest.mark.threads

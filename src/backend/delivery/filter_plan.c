@@ -2,6 +2,7 @@
  * partition of the INBOX. All else becomes a job of the outbox, as does a message with another header or text. */
 #include "filter_event.h"
 #include "filter_private.h"
+#include "mailbox_scripts.h"
 #include "outbox_file.h"
 #include "outbox_job.h"
 
@@ -76,18 +77,15 @@ static bool jobs_name_delivery(const struct filter *f)
 	return f->delivery != NULL && f->delivery->are_older_daemons_gone;
 }
 
-/* Whether mail for the mailbox M, which is on this server, may be filtered by other scripts than those of F. */
+/* Whether mail for the mailbox M, which is on this server, is filtered by other scripts than those of F. */
 static bool has_other_scripts(struct filter *f, const struct filter_mailbox *m)
 {
-	const struct names names = mail_names(&f->backend->mail, BYTES_NONE, false);
-	struct buffer owner = { 0 };
-	const bool is_personal = names_owner(&names, m->name, &owner);
-	struct bytes script;
+	struct mailbox_scripts other;
 
-	buffer_fini(&owner);
-	if (is_personal)
-		return !names_same_owner(m->name, f->decision.inbox);
-	return m->id != f->inbox && filter_folder_script(f->backend, f->view, m->id, &script);
+	if (names_is_user_root(f->decision.inbox) && names_same_owner(m->name, f->decision.inbox))
+		return false;
+	other = mailbox_scripts_find(f->backend, f->view, m->name, m->id, &f->scratch);
+	return other.do_run && !bytes_equal(other.user, f->user);
 }
 
 static bool can_file_at_once(struct filter *f, const struct sieve_action *action, const struct filter_mailbox *m)

@@ -14,6 +14,7 @@ layer_sources += files(
   'learner.c',
   'lesson_choice.c',
   'lmtp_route.c',
+  'mailbox_scripts.c',
   'new_filters.c',
   'script_cache.c',
   'script_watch.c',

@@ -2,49 +2,22 @@
 #include "lmtp_recipient.h"
 
 #include "account_address.h"
-#include "clock.h"
-#include "filter.h"
 #include "holds.h"
 #include "lmtp_quota.h"
 #include "lmtp_route.h"
 #include "log.h"
+#include "mailbox_scripts.h"
 #include "missing.h"
-#include "outbox_job.h"
 #include "registry.h"
-#include "scripts.h"
 #include "store_view.h"
-#include "user_rules.h"
 
-/* Scripts are those of the mailbox's owner, if the INBOX is here. A shared folder may name one of its own. */
-static void find_scripts(struct backend *b, struct store_view *v, struct bytes address, struct arena *a,
-                         struct lmtp_recipient *r)
+static void find_scripts(struct backend *b, struct store_view *v, struct arena *a, struct lmtp_recipient *r)
 {
-	struct buffer user = { 0 };
-	struct bytes root = r->mailbox, script;
-	mailbox_id_t inbox = r->id;
-	struct names names;
-	struct mailbox m;
+	const struct mailbox_scripts scripts = mailbox_scripts_find(b, v, r->mailbox, r->id, a);
 
-	while (names_above(root).n > 0)
-		root = names_above(root);
-	if (!names_is_user_root(root)) {
-		if (store_set_level(b->stores) >= STORE_LEVEL_FOLDER_SCRIPTS)
-			r->spam_user = bytes_of(arena_printf(a, FOLDER_USER "%.*s", BYTES_FMT(r->mailbox)));
-		if (filter_folder_script(b, v, r->id, &script))
-			r->filtering_user = r->spam_user;
-		return;
-	}
-	if (root.n < r->mailbox.n)
-		inbox = store_view_mailbox(v, root, &m, NULL) == STORE_OK ? m.id : 0;
-	if (inbox == 0 || store_set_level(b->stores) < STORE_LEVEL_SIEVE)
-		return;
-	names = mail_names(&b->mail, BYTES_NONE, false);
-	(void)names_owner(&names, root, &user);
-	r->spam_user = arena_copy(a, buffer_bytes(&user));
-	if (scripts_apply(b, v, inbox) ||
-	    user_rules_apply(b, &(struct rules_owner){ buffer_bytes(&user), v, inbox }, (uint64_t)clock_wall_s()))
-		r->filtering_user = r->spam_user;
-	buffer_fini(&user);
+	r->spam_user = scripts.user;
+	if (scripts.do_run)
+		r->filtering_user = scripts.user;
 }
 
 static bool is_inbox_expected(const struct backend *b, struct bytes address)
@@ -96,7 +69,7 @@ const char *lmtp_recipient_find(struct client *c, struct bytes address, uint64_t
 	if (v != NULL)
 		result = lmtp_route(b, v, address, r->alias.n > 0, a, &r->mailbox, &r->id, &why);
 	if (result == STORE_OK)
-		find_scripts(b, v, address, a, r);
+		find_scripts(b, v, a, r);
 	if (result == STORE_OK && r->filtering_user.n == 0) /* a script may store nothing */
 		is_over = !r->ignores_quota && !r->may_be_again && lmtp_quota_is_over(b, v, r->mailbox, size);
 	store_view_close(&v);

@@ -137,7 +137,7 @@ def imap_commands(run, url):
         # Only daemons may use the rest.
         *(read(f"{internal} " + many('"{}"', 5), expect="BAD|NO")
           for internal in ("XAUTOCREATE", "XCARRY", "XCAUSE", "XFILE", "XJMAP", "XJMAPWATCH", "XKEPT",
-                           "XOPERATION", "XPEER", "XRESUME", "XRETRACT")),
+                           "XFOLLOW", "XOPERATION", "XPEER", "XRESUME", "XRETRACT")),
     ]
 
 

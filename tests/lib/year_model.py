@@ -30,6 +30,9 @@ class Account:
     settings: Settings = dataclasses.field(default_factory=Settings)
     ever_readers: set = dataclasses.field(default_factory=set)  # accounts and GROUP
     was_member: bool = False
+    team: str = "Team"  # the name of that folder. It is another one only during a step
+    choices: dict = dataclasses.field(default_factory=dict)  # by owner: whether it has subscribed to their Team; None if that is unknown
+    ever_chose: set = dataclasses.field(default_factory=set)  # owners
 
     def __repr__(self):
         return f"{self.name}#{self.number}"
@@ -88,6 +91,7 @@ class Model:
     def undelete(self, account):
         """It gets back the rights that it had when it was deleted."""
         account.is_deleted = account.can_return = False
+        self.doubt_choices(account)
         for owner in self.live:
             if account.former_lives[-1] in owner.settings.readers:
                 owner.settings.readers = owner.settings.readers - {account.former_lives[-1]} | {account.life}
@@ -98,6 +102,32 @@ class Model:
 
     def may_read(self, reader, owner):
         return reader.life in owner.settings.readers or (GROUP in owner.settings.readers and reader in self.members)
+
+    def must_list(self, reader, owner, can_read):
+        """Whether READER is subscribed to the Team of OWNER. None: either is right."""
+        if reader is owner:
+            return reader.choices.get(owner, False)
+        if can_read:
+            return reader.choices.get(owner, True)
+        if owner.team != "Team":  # a former reader does not learn the new name
+            return False
+        # A subscription that the user has made outlasts the folder, and may apply to the next holder of the name.
+        return None if any(choice is not False for other, choice in reader.choices.items() if other is not reader) else False
+
+    def doubt_choices(self, account):
+        """The subscriptions of ACCOUNT, and those to its Team, may be older ones."""
+        for reader in self.accounts:
+            for owner in reader.ever_chose:
+                if account in (reader, owner):
+                    reader.choices[owner] = None
+
+    def restore_team(self, owner):
+        """Every choice ends with the deletion of the folder. A reader's own subscription to its name stays."""
+        for reader in self.accounts:
+            if reader.choices.get(owner) is False:
+                del reader.choices[owner]
+        owner.choices[owner] = True
+        owner.ever_chose.add(owner)
 
     def could_ever_read(self, reader, subject):
         return any(owner is reader or reader in owner.ever_readers or (GROUP in owner.ever_readers and reader.was_member)
@@ -120,6 +150,7 @@ class Model:
         for account in (a for a in self.accounts if a.server == server):
             is_kept = account.stay in backup.stays
             account.can_return = False
+            self.doubt_choices(account)
             account.settings = dataclasses.replace(backup.stays[account.stay]) if is_kept else Settings()
             if not account.is_deleted and (not is_kept or account.settings.readers & revived):
                 unknown.append(account)

@@ -78,6 +78,9 @@ class Session(Raw):
         response = self.ok("UID FETCH 1:* BODY.PEEK[HEADER.FIELDS (Subject)]")
         return dict(zip(re.findall(r"(?m)^Subject: (\S+)", response), re.findall(r"UID (\d+)", response), strict=True))
 
+    def subscriptions(self):
+        return set(re.findall(r'(?m)^\* LSUB \(.*?\) "/" "?(.*?)"?$', self.ok('LSUB "" *')))
+
     def own_folders(self):
         names = re.findall(r'(?m)^\* LIST \(.*?\) "/" "?(.*?)"?$', self.ok('LIST "" *'))
         return [name for name in names if not name.startswith("Other Users")]

@@ -138,7 +138,7 @@ static void plan_release(struct ending *e, const struct mailbox *m, struct bytes
 	intent_batch_add(&e->batches[PHASE_PREPARE], e->partition, INTENT_SET_ACL)->set_acl =
 		(struct intent_set_acl){ pair->from, arena_copy(&batch->arena, m->acl), acl };
 	rename = intent_batch_add(batch, e->partition, INTENT_RENAME);
-	rename->rename = (struct intent_rename){ pair, 1 };
+	rename->rename = (struct intent_rename){ .pairs = pair, .count = 1 };
 	rename->ignores_quota = true;
 	plan_attributes(e, m, pair->to);
 	intent_batch_add_command(&e->batches[PHASE_ACTIVATE], e->partition, MEMBER_ACTIVATE, name, acl);

@@ -151,7 +151,7 @@ static void add_mailbox(struct user_part *p, const struct user_mailbox *m)
 	s->pair = m->pair;
 	s->intent.ignores_quota = true;
 	if (m->pair.to.n > 0)
-		s->intent.rename = (struct intent_rename){ &s->pair, 1 };
+		s->intent.rename = (struct intent_rename){ .pairs = &s->pair, .count = 1 };
 	else if (is_kept)
 		s->intent.set_aside = (struct intent_set_aside){ .names = &s->pair.from, .count = 1 };
 	else

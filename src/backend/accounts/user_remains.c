@@ -22,7 +22,6 @@
 #include "view_find.h"
 
 #define US_PER_S 1000000
-#define DELETION_MARK "deletion" /* REMAINS_USER's attribute of a mailbox */
 #define NOTES_SUFFIX ":notes"
 #define GRANTED_NOTE "granted" /* -> letters of rights */
 #define DENIED_NOTE "denied"
@@ -53,7 +52,7 @@ uint64_t remains_kept_since(const struct config *config)
 
 uint64_t remains_deletion_of(struct store_view *v, mailbox_id_t mailbox)
 {
-	const struct attribute of = { .user = BYTES_LIT(REMAINS_USER), .name = BYTES_LIT(DELETION_MARK) };
+	const struct attribute of = { .user = BYTES_LIT(REMAINS_USER), .name = BYTES_LIT(REMAINS_DELETION_MARK) };
 	struct bytes value;
 	uint64_t number;
 
@@ -178,7 +177,7 @@ static void note_rights(struct store_view *v, struct user_plan *p, mailbox_id_t 
 /* The user's live mailboxes are marked, so that an undelete can leave out those that the user had deleted before. */
 static void note_mailboxes(struct store_view *v, const struct user_change *c, struct user_plan *p)
 {
-	const struct attribute mark = { 0, BYTES_LIT(REMAINS_USER), BYTES_LIT(DELETION_MARK),
+	const struct attribute mark = { 0, BYTES_LIT(REMAINS_USER), BYTES_LIT(REMAINS_DELETION_MARK),
 		                        bytes_of(arena_printf(&p->arena, "%" PRIu64, c->remains.deletion)) };
 	struct view_names it;
 	struct bytes name;

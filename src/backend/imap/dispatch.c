@@ -71,6 +71,7 @@ static cmd_fn *const handlers[IMAP_VERB_COUNT] = {
 	[IMAP_XAUTOCREATE] = cmd_xautocreate,
 	[IMAP_XOPERATION] = cmd_xoperation,
 	[IMAP_XRESUME] = cmd_xresume,
+	[IMAP_XFOLLOW] = cmd_xfollow,
 	[IMAP_XRETRACT] = cmd_xretract,
 };
 

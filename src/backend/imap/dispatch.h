@@ -14,6 +14,9 @@ cmd_fn cmd_append, cmd_authenticate, cmd_cancelupdate, cmd_capability, cmd_close
 	cmd_select, cmd_setacl, cmd_setmetadata, cmd_setquota, cmd_sort, cmd_starttls, cmd_status, cmd_store,
 	cmd_subscribe, cmd_thread, cmd_unauthenticate, cmd_unselect, cmd_xaddscript, cmd_xautocreate, cmd_xcarry,
 	cmd_xfer, cmd_xoperation, cmd_xfercheck, cmd_xfile, cmd_xjmap, cmd_xjmapwatch, cmd_xkept, cmd_xquarantine,
-	cmd_xresume, cmd_xretract, cmd_xscripts, cmd_genurlauth, cmd_resetkey, cmd_urlfetch;
+	cmd_xfollow, cmd_xresume, cmd_xretract, cmd_xscripts, cmd_genurlauth, cmd_resetkey, cmd_urlfetch;
+
+/* True: the subscriptions are brought up to date first, and the handler of CMD is called afterwards. */
+bool session_begins_following(struct session *s, struct command *cmd);
 
 #endif

@@ -87,42 +87,96 @@ bool restore_quotas(struct restoring *r, struct fault *why)
 	return ok && (it.result == STORE_OK || fault_set(why, FAULT_OPERATOR, "the backup's mailboxes cannot be read"));
 }
 
-static void note_subscription(void *arg, struct bytes line)
+struct live_subscriptions {
+	bool has_some, has_inbox;
+};
+
+static void note_subscription(void *arg, const struct imap_value *word)
 {
-	*(bool *)arg = *(bool *)arg || bytes_starts_nocase(line, BYTES_LIT("* LSUB "));
+	struct live_subscriptions *live = arg;
+
+	if (!imap_value_is(word, "LSUB"))
+		return;
+	live->has_some = true;
+	live->has_inbox |= bytes_equal_nocase_str(imap_value_text(imap_value_after(word, 3)), "INBOX");
 }
 
-/* NAME is the first subscription, and IT has the others. */
-static bool subscribe_owner(struct restoring *r, struct view_subscriptions *it, struct bytes name, struct fault *why)
+/* Whether the user has no list of their own. The server subscribes them to each restored folder except the INBOX, so
+ * an interrupted run has left such a list. */
+static bool lacks_own_subscriptions(struct restoring *r, const struct live_subscriptions *live)
 {
-	struct restore_session *s = restore_session(r, r->id.to_owner, why);
-	bool has_some = false;
-	bool ok = s != NULL && imap_client_run(s->client, BYTES_LIT("LSUB \"\" *"), note_subscription, &has_some, why);
+	if (!live->has_some || map_get(&r->created, r->id.to) != NULL)
+		return true;
+	return !live->has_inbox && store_view_is_subscribed(r->v, r->id.from_owner, r->id.from);
+}
+
+/* WANTED gets the present names of all subscriptions in the backup. */
+static bool subscribe_owner(struct restoring *r, struct restore_session *s, struct map *wanted, struct fault *why)
+{
+	struct live_subscriptions live = { 0 };
+	struct view_subscriptions it;
+	struct bytes name;
+	bool ok = imap_client_query(s->client, BYTES_LIT("LSUB \"\" *"), note_subscription, &live, why);
+	const bool wants_all = lacks_own_subscriptions(r, &live);
 	size_t count = 0;
 
-	for (bool has_next = true; ok && has_next; has_next = view_subscriptions_next(it, &name)) {
+	store_view_subscriptions(r->v, r->id.from_owner, &it);
+	while (ok && view_subscriptions_next(&it, &name)) {
 		ok = restore_identity_mailbox(&r->id, name, &name, why);
-		if (!ok || name.n == 0 || (has_some && map_get(&r->created, name) == NULL))
+		if (!ok || name.n == 0)
+			continue;
+		(void)map_put(wanted, name, r);
+		if (!wants_all && map_get(&r->created, name) == NULL)
 			continue;
 		ok = restore_send_for(s->client, &s->names, "SUBSCRIBE", name, BYTES_NONE, why);
 		count += ok;
 	}
+	view_subscriptions_end(&it);
 	r->report.subscriptions = count;
 	if (count > 0)
 		printer_text(r->out, "%.*s: %zu subscriptions restored\n", BYTES_FMT(r->id.to_owner), count);
+	if (ok && it.result != STORE_OK)
+		return fault_set(why, FAULT_OPERATOR, "the backup cannot be read");
 	return ok;
+}
+
+/* A user who is restored completely keeps the folders hidden that they had hidden. */
+static bool unsubscribe_owner(struct restoring *r, struct restore_session *s, const struct map *wanted,
+                              struct fault *why)
+{
+	MAP_EACH (entry, &r->created) {
+		if (map_get(wanted, entry.key) != NULL)
+			continue;
+		if (!restore_send_for(s->client, &s->names, "UNSUBSCRIBE", entry.key, BYTES_NONE, why))
+			return false;
+	}
+	return true;
+}
+
+static bool backup_has_subscriptions(struct restoring *r)
+{
+	struct view_subscriptions it;
+	struct bytes name;
+	bool has;
+
+	store_view_subscriptions(r->v, r->id.from_owner, &it);
+	has = view_subscriptions_next(&it, &name);
+	view_subscriptions_end(&it);
+	return has || it.result != STORE_OK;
 }
 
 bool restore_subscriptions(struct restoring *r, struct fault *why)
 {
-	struct view_subscriptions it;
-	struct bytes name;
+	struct restore_session *s;
+	struct map wanted = { 0 };
 	bool ok;
 
-	store_view_subscriptions(r->v, r->id.from_owner, &it);
-	ok = !view_subscriptions_next(&it, &name) || subscribe_owner(r, &it, name, why);
-	view_subscriptions_end(&it);
-	if (ok && it.result != STORE_OK)
-		ok = fault_set(why, FAULT_OPERATOR, "the backup cannot be read");
+	if (!backup_has_subscriptions(r))
+		return true;
+	s = restore_session(r, r->id.to_owner, why);
+	ok = s != NULL && subscribe_owner(r, s, &wanted, why);
+	if (ok && map_get(&r->created, r->id.to) != NULL)
+		ok = unsubscribe_owner(r, s, &wanted, why);
+	map_fini(&wanted);
 	return ok || fault_context(why, "the mail is restored, but the subscriptions are not");
 }

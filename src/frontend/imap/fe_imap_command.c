@@ -174,6 +174,8 @@ void fe_imap_sync_then(struct fe_imap *s, void (*next)(struct fe_imap *s))
 enum fe_step fe_imap_refresh_then(struct fe_imap *s, fe_handler *handler)
 {
 	s->cmd.handler = handler;
+	if (s->cmd.has_followed)
+		return handler(s);
 	locations_refresh(fe_imap_locations(s), synced, sync_wait_new(s, run_again), NULL);
 	return FE_WAITS;
 }
@@ -214,7 +216,7 @@ static enum fe_step dispatch(struct fe_imap *s)
 	}
 	if (handler == NULL)
 		return fe_imap_reply(s, "BAD", "unknown command");
-	return handler(s);
+	return fe_follow_is_due(s) ? fe_follow_begin(s) : handler(s);
 }
 
 struct imap_command_limits fe_imap_limits(const struct fe_imap *s)

@@ -38,6 +38,7 @@ struct fe_command {
 	fe_handler *handler;
 	struct audit_event *audit; /* in the arena; NULL for most commands */
 	bool has_synced;           /* the mailbox list was brought up to date for it */
+	bool has_followed;         /* so were the subscriptions, after a refresh of that list */
 	struct on_demand_wait fetch;
 	bool is_idling, is_idling_here; /* IDLE: the next line is DONE; no server knows of it */
 
@@ -147,5 +148,8 @@ fe_handler fe_to_mailbox, fe_to_selected, fe_to_inbox, fe_to_metadata, fe_to_new
 fe_handler fe_to_target, fe_to_message_target;
 /* fe_imap_list.c, _esearch.c, _notify.c, _url.c: several servers do it */
 fe_handler fe_cmd_list, fe_cmd_esearch, fe_cmd_notify, fe_cmd_append, fe_cmd_urls, fe_cmd_resetkey;
+/* fe_imap_follow.c: if it is due, this comes before the command's own handler. */
+bool fe_follow_is_due(struct fe_imap *s);
+fe_handler fe_follow_begin;
 
 #endif

@@ -196,6 +196,7 @@ static void finish_login(struct imap_link *l)
 		l->takes_cause |= bytes_equal_nocase(word, BYTES_LIT("XCAUSE"));
 		l->takes_user_names |= bytes_equal_nocase(word, BYTES_LIT("XUSERNAMES"));
 		l->can_retract |= bytes_equal_nocase(word, BYTES_LIT("XRETRACT"));
+		l->can_follow |= bytes_equal_nocase(word, BYTES_LIT("XFOLLOW"));
 		l->can_resume |= bytes_equal_nocase(word, BYTES_LIT("XRESUME"));
 		takes_peer |= bytes_equal_nocase(word, BYTES_LIT("XPEER"));
 	}

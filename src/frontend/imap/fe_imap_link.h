@@ -34,6 +34,7 @@ struct imap_link {
 	bool takes_cause;      /* it knows XCAUSE */
 	bool takes_user_names; /* it knows XUSERNAMES */
 	bool can_retract;      /* it removes copies on request: fe_imap_retract.h */
+	bool can_follow;       /* it knows XFOLLOW */
 	bool can_resume;       /* the backend gives tickets, and takes them */
 	bool is_resuming;      /* its answer to that is awaited */
 	bool has_news;         /* what comes is the literal of news; */

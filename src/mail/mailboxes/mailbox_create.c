@@ -192,6 +192,7 @@ static void create_parent(struct creation *x, struct bytes name)
 	x->last_parent = name.n;
 	op->origin = client_origin(c->user->client, &op->arena);
 	op->is_for_client = true;
+	op->actor = c->user->names.user;
 	op->partition = x->partition;
 	mailbox_op_also_create(op, name, c->target.acl, NULL, false, BYTES_NONE);
 	mailbox_op_start(op);
@@ -223,6 +224,7 @@ static bool commit_creation(struct mailbox_call *c)
 	op = mailbox_call_op(c);
 	op->partition = x->partition;
 	op->may_precede_record = x->may_precede_record;
+	op->actor = c->user->names.user;
 	mailbox_op_create(op, c->name, x->is_private ? first_acl(c, true) : c->target.acl, &uses);
 	mailbox_op_start(op);
 	return true;

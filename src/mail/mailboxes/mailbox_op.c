@@ -102,6 +102,23 @@ static struct attribute_changes copy_changes(struct mailbox_op *op, const struct
 	return (struct attribute_changes){ at, from->count, from->most };
 }
 
+static bool op_adjusts_subscriptions(const struct mailbox_op *op)
+{
+	return op->actor.n > 0 && !config_switch(op->server->cfg, "cyrus_behaviour");
+}
+
+/* The owner of NAME if their subscription is to change; otherwise empty. A client changes its user's own ones. */
+static struct bytes subscriber_of(struct mailbox_op *op, struct bytes name)
+{
+	const struct names names = mail_names(op->server, op->actor, false);
+	struct buffer owner = { 0 };
+
+	if (!op_adjusts_subscriptions(op) || names_is_owner(&names, name, op->actor))
+		return BYTES_NONE;
+	(void)names_owner(&names, name, &owner);
+	return arena_adopt(&op->arena, &owner);
+}
+
 void mailbox_op_create(struct mailbox_op *op, struct bytes name, struct bytes acl,
                        const struct attribute_changes *attributes)
 {
@@ -113,6 +130,7 @@ void mailbox_op_create(struct mailbox_op *op, struct bytes name, struct bytes ac
 	set_intents(op, 1, INTENT_CREATE)->create = (struct intent_create){
 		.name = name, .acl = acl, .partition = place_with(op, name), .limits = first_limits(op, name)
 	};
+	op->intents[0].create.subscriber = subscriber_of(op, name);
 	if (attributes != NULL)
 		op->intents[0].create.attributes = copy_changes(op, attributes);
 	op->must_activate = true;
@@ -140,7 +158,8 @@ void mailbox_op_also_create(struct mailbox_op *op, struct bytes name, struct byt
 	more[0].create = (struct intent_create){ .name = one.name,
 		                                 .acl = one.acl,
 		                                 .partition = place_with(op, name),
-		                                 .limits = first_limits(op, one.name) };
+		                                 .limits = first_limits(op, one.name),
+		                                 .subscriber = subscriber_of(op, name) };
 	if (attributes != NULL)
 		more[0].create.attributes = copy_changes(op, attributes);
 	if (op->intent_count > 0)
@@ -201,7 +220,13 @@ void mailbox_op_rename(struct mailbox_op *op, const struct rename_pair *pairs, c
 		add_rename(op, &mine[i]);
 	}
 	(void)place_with(op, pairs[0].from);
-	set_intents(op, 1, INTENT_RENAME)->rename = (struct intent_rename){ mine, count };
+	set_intents(op, 1, INTENT_RENAME)->rename = (struct intent_rename){
+		.pairs = mine,
+		.count = count,
+		.old_subscriber = subscriber_of(op, pairs[0].from),
+		.new_subscriber = subscriber_of(op, pairs[0].to),
+		.adjusts_subscriptions = op_adjusts_subscriptions(op),
+	};
 }
 
 void mailbox_op_rename_inbox(struct mailbox_op *op, struct bytes from, struct bytes to, struct bytes acl,

@@ -37,6 +37,9 @@ struct mailbox_op {
 	uint64_t first_quota_kb; /* of a new INBOX; may be set before it is given, else `autocreate_quota` applies */
 	bool keeps_nothing;      /* may be set before mailbox_op_delete(), which then ignores `delete_mode` */
 	bool may_precede_record; /* may be set for a CREATE, which then succeeds despite an uncertain answer */
+	/* May be set before the names are given; borrowed until then. An owner other than this user is subscribed to a
+	 * new mailbox, and their subscriptions follow a rename. Empty: no subscription changes. */
+	struct bytes actor;
 
 	/* inside: */
 	struct arena arena;

@@ -197,6 +197,7 @@ static bool rename_tree(struct mailbox_call *c)
 	} else {
 		op = mailbox_call_op(c);
 	}
+	op->actor = c->user->names.user;
 	mailbox_op_rename(op, t.pairs, t.acls, t.count);
 	mailbox_op_start(op);
 	return true;

@@ -2,6 +2,7 @@ layer_sources += files(
   'autocreate.c',
   'hidden_mailbox.c',
   'mail_domain_quota.c',
+  'mail_follow.c',
   'mail_metadata.c',
   'mail_quota.c',
   'mailbox_acl.c',

@@ -479,6 +479,7 @@ bool imap_parse_args(struct imap_parser *p)
 	case IMAP_XCARRY:
 	case IMAP_XCAUSE:
 	case IMAP_XFILE:
+	case IMAP_XFOLLOW:
 	case IMAP_XJMAPWATCH:
 	case IMAP_XKEPT:
 	case IMAP_XPEER:

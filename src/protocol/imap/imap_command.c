@@ -81,6 +81,7 @@ static const struct imap_row rows[IMAP_VERB_COUNT] = {
 	[IMAP_XCAUSE] = { "XCAUSE", IMAP_XCAUSE, IMAP_ST_IN, 0 },
 	[IMAP_XPEER] = { "XPEER", IMAP_XPEER, IMAP_ST_IN, 0 },
 	[IMAP_XRESUME] = { "XRESUME", IMAP_XRESUME, IMAP_ST_IN, 0 },
+	[IMAP_XFOLLOW] = { "XFOLLOW", IMAP_XFOLLOW, IMAP_ST_IN, REPEATABLE },
 	[IMAP_XRETRACT] = { "XRETRACT", IMAP_XRETRACT, IMAP_ST_IN, REPEATABLE },
 	[IMAP_XSESSIONS] = { "XSESSIONS", IMAP_XSESSIONS, IMAP_ST_IN, 0 },
 	[IMAP_UNSUBSCRIBE] = { "UNSUBSCRIBE", IMAP_UNSUBSCRIBE, IMAP_ST_IN, REPEATABLE | CHANGES },
@@ -197,4 +198,19 @@ enum imap_parse imap_command_parse(struct bytes command, const struct imap_comma
 		return IMAP_PARSE_BAD;
 	}
 	return IMAP_PARSE_OK;
+}
+
+bool imap_command_reads_subscriptions(const struct imap_command *c)
+{
+	if (c->verb == IMAP_LIST)
+		return (c->list_options & (LIST_SELECT_SUBSCRIBED | LIST_RETURN_SUBSCRIBED)) != 0;
+	for (size_t i = 0; i < c->filter_count; i++) {
+		if (c->filters[i].kind == FILTER_SUBSCRIBED)
+			return true;
+	}
+	for (size_t i = 0; i < c->group_count; i++) {
+		if (c->groups[i].filter.kind == FILTER_SUBSCRIBED)
+			return true;
+	}
+	return c->verb == IMAP_LSUB;
 }

@@ -84,6 +84,7 @@ enum imap_verb {
 	IMAP_XPEER,       /* a frontend's: the address of its client (likewise) */
 	IMAP_XSESSIONS,   /* an administrator's: who is connected to this frontend; end a user's sessions (likewise) */
 	IMAP_XRESUME,     /* a frontend's: put a client's session back by a ticket (likewise) */
+	IMAP_XFOLLOW,     /* a frontend's: bring the user's subscriptions up to date (likewise) */
 	IMAP_XRETRACT,    /* a frontend's: remove the messages that a failed COPY has added (likewise) */
 	IMAP_VERB_COUNT,
 };
@@ -460,6 +461,8 @@ bool imap_command_has_condition(const struct imap_command *c, enum condition_kin
 /* Whether C names messages by their numbers, in a set, in a search program or for QRESYNC: not allowed where UIDONLY is
  * enabled (RFC 9586 section 3). */
 bool imap_command_uses_numbers(const struct imap_command *c);
+/* Whether its result depends on the user's subscriptions. */
+bool imap_command_reads_subscriptions(const struct imap_command *c);
 #define IMAP_UIDREQUIRED "message numbers are not allowed once UIDONLY is enabled"
 
 /* Whether C is an APPEND that may be pipelined: of one message, and without CATENATE, which may name a queued one. */

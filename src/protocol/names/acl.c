@@ -180,6 +180,20 @@ acl_rights_t acl_rights_of(struct bytes acl, const struct acl_user *user, bool i
 	return mailbox_is_mail(acl) ? (acl_granted(acl, user) & ACL_ALL) | (is_owner ? ACL_OWNER : 0) : 0;
 }
 
+bool acl_has_entry_for(struct bytes acl, const struct acl_user *user)
+{
+	acl_rights_t rights;
+	struct bytes who;
+
+	while (acl_next_with(user->config, &acl, &who, &rights)) {
+		if (rights == 0 || bytes_starts(who, BYTES_LIT("-")) || bytes_equal_str(who, "anyone"))
+			continue;
+		if (is_for(user, who, false))
+			return true;
+	}
+	return false;
+}
+
 bool acl_groups_matter(const struct config *config, struct bytes acl, acl_rights_t has, acl_rights_t mask)
 {
 	acl_rights_t rights;

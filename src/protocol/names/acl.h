@@ -23,6 +23,7 @@ enum acl_right {
 	ACL_ANNOTATE = 1 << 11,      /* n */
 	ACL_ALL = (1 << 12) - 1,
 	ACL_DIGITS = ((1 << 10) - 1) << 12, /* 0 to 9: stored for Cyrus's DAV; they allow nothing here */
+	ACL_NEW_FOLDERS = 1 << 12,          /* 0, at an INBOX: the entry is copied to all new folders of its user */
 	ACL_OWNER = ACL_LOOKUP | ACL_CREATE | ACL_DELETE_MAILBOX | ACL_ADMIN | ACL_ANNOTATE,
 };
 typedef uint32_t acl_rights_t;
@@ -94,6 +95,8 @@ acl_rights_t acl_get_for(struct bytes acl, const struct config *config, struct b
  * before them; the owner of a personal mailbox (IS_OWNER) always has ACL_OWNER, as with Cyrus, so that nobody locks
  * himself out. Nobody has rights in a mailbox that is not for mail. */
 acl_rights_t acl_rights_of(struct bytes acl, const struct acl_user *user, bool is_owner);
+/* Whether an entry grants rights to USER by their name or by one of their groups. That of anyone does not count. */
+bool acl_has_entry_for(struct bytes acl, const struct acl_user *user);
 /* Whether the groups that USER is in can change these rights. USER's own GROUPS are not asked. */
 bool acl_depends_on_groups(struct bytes acl, const struct acl_user *user, bool is_owner);
 /* The same as acl_rights_of() for somebody of exactly that name, who is in no group: "anyone". */

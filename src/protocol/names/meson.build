@@ -4,6 +4,7 @@ layer_sources += files(
   'acl_letters.c',
   'acl_words.c',
   'collection_rights.c',
+  'follow_plan.c',
   'list_pattern.c',
   'mailbox_access.c',
   'names.c',

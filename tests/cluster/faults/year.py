@@ -6,6 +6,7 @@ clients deliver, append and read. Daemons are killed, commands are interrupted, 
 Clocks jump, disks fill, files are damaged, and hosts are installed again.
 After every step no acknowledged message is lost unless a restore explains it, none is doubled, and nobody has read another account's mail.
 Mail moves to the archive after a second. Its bucket fails in several ways, its key is rotated, and the mail is recalled.
+Folders are shared, hidden, renamed and restored, and each user's list of subscriptions must follow.
 For each account, a JMAP client that follows only /changes must have what IMAP shows. Only a restore or a deletion may invalidate its state.
 Likewise, a device writes events and cards and follows only sync tokens. Its copy must equal a fresh listing, and have every acknowledged change.
 
@@ -64,6 +65,10 @@ def final_answer(attempt, what):
         except Denied as refusal:
             raise AssertionError(f"{what}: {refusal}") from None
     return wait_for(once, what, PATIENCE)[0]
+
+
+def team_of(owner, reader):
+    return owner.team if owner is reader else f"Other Users/{owner.name}/{owner.team}"
 
 
 class Year:
@@ -330,6 +335,43 @@ class Year:
         self.as_user(owner, f"DELETEACL Team {identifier}" if entry in owner.settings.readers else f"SETACL Team {identifier} lr")
         owner.settings.readers ^= {entry}
 
+    @step(3)
+    def choose_subscription(self):
+        reader = self.somebody()
+        owners = [owner for owner in self.model.live if owner is reader or self.model.may_read(reader, owner)]
+        if not owners:
+            return False
+        owner = self.rng.choice(owners)
+        reader.choices[owner] = not self.model.must_list(reader, owner, True)
+        reader.ever_chose.add(owner)
+        self.as_user(reader, f'{"SUBSCRIBE" if reader.choices[owner] else "UNSUBSCRIBE"} "{team_of(owner, reader)}"')
+
+    def has_folder(self, account, name):
+        return any(row["name"].endswith("/" + name) for row in self.site.show(account.name)["mailboxes"])
+
+    @step(2)
+    def rename_folder(self):
+        """The operator renames a Team, and later renames it back."""
+        if not (owner := self.somebody()):
+            return False
+        self.pause_clients()
+        for name in f"Crew{self.number()}", "Team":
+            self.command("folder", "rename", "--user", owner.name, owner.team, name, is_done=lambda: self.has_folder(owner, name))
+            owner.team = name
+            for account in self.model.live:
+                final_answer(lambda: self.check_subscriptions(account), "the lists follow the rename")
+
+    @step(2)
+    def restore_folder(self):
+        """A mail program ends the subscription when it deletes a folder."""
+        if self.forgets or not (owner := self.somebody()):
+            return False
+        self.pause_clients()
+        self.as_user(owner, "UNSUBSCRIBE Team")
+        self.command("folder", "delete", "--user", owner.name, "Team", is_done=lambda: not self.has_folder(owner, "Team"))
+        self.command("undelete", f"user.{owner.name}.Team", "--folders", is_done=lambda: self.has_folder(owner, "Team"))
+        self.model.restore_team(owner)
+
     @step(2)
     def change_group(self):
         if not (account := self.somebody()):
@@ -490,6 +532,7 @@ class Year:
         self.command("restore", "--from", backup.path, "--user", account.name)
         self.pause_clients()
         self.devices[account].allow_old_versions(of_all=False)
+        self.model.doubt_choices(account)
         for subject in backup.subjects:
             self.model.messages[subject].is_due |= self.model.messages[subject].owners == {account}
         self.set_everything(account)
@@ -584,6 +627,14 @@ class Year:
         assert (int(limit[1]) if limit else 0, script) == (account.settings.quota_kb, account.settings.script), \
             f"{account} has the quota {limit} and the script {script!r}, instead of {account.settings}"
 
+    def check_subscriptions(self, account):
+        with self.site.session(account) as session:
+            listed = session.subscriptions()
+            for owner in self.model.live:
+                name = team_of(owner, account)
+                is_due = self.model.must_list(account, owner, session.subjects(name) is not None)
+                assert is_due in (None, name in listed), f"{account} is subscribed to {listed}, which is wrong for the Team of {owner}"
+
     def check_jmap(self, account, subjects):
         with self.site.jmap(account) as client:
             try:
@@ -608,6 +659,7 @@ class Year:
                 assert subject not in found, f"{subject} is doubled: {found[subject]} and {account} have it"
                 found[subject] = account
             self.check_account(account)
+            self.check_subscriptions(account)
             self.check_jmap(account, subjects)
             with self.site.dav(account) as client:
                 self.devices[account].check(client)

@@ -170,7 +170,7 @@ static struct intent intent_of(struct delivery *d)
 		return (struct intent){ .op = INTENT_DELETE, .delete.name = chance(2) == 0 ? other : third };
 	case WRITE_OTHER_RENAME:
 		d->pair = (struct rename_pair){ other, third };
-		return (struct intent){ .op = INTENT_RENAME, .rename = { &d->pair, 1 } };
+		return (struct intent){ .op = INTENT_RENAME, .rename = { .pairs = &d->pair, .count = 1 } };
 	case WRITE_ATTRIBUTE:
 		d->change = (struct attribute_change){ chance(2) == 0 ? BYTES_NONE : BYTES_LIT("fred"), BYTES_LIT("a"),
 			                               chance(2) == 0 ? BYTES_LIT("1") : BYTES_LIT("2"), chance(4) != 0,

@@ -88,7 +88,7 @@ static void a_walk_follows_creation_renaming_and_deletion(void **state)
 	(void)state;
 	expect(s, "fred", FREDS);
 	expect(s, "eve", "news ");
-	must_run(s, (struct intent){ .op = INTENT_RENAME, .rename = { pairs, 2 } });
+	must_run(s, (struct intent){ .op = INTENT_RENAME, .rename = { .pairs = pairs, .count = 2 } });
 	must_run(s, (struct intent){ .op = INTENT_DELETE, .delete.name = BYTES_LIT("news") });
 	make(s, "news", "");
 	make(s, "user.bob.shared", "");

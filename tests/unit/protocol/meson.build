@@ -4,6 +4,7 @@ unit_tests = {
   'charset': ['mime'],
   'csync': ['csync'],
   'cyrus_files': ['csync'],
+  'follow_plan': ['imap'],
   'http': ['http'],
   'ical': ['dav'],
   'ical_files': ['dav'],

@@ -271,7 +271,9 @@ static void mailboxes_keep_and_lose_theirs(void **state)
 	(void)make(s, "user.fred", 0);
 	(void)make(s, "user.fred.a", 3);
 	assert_int_equal(set_attribute(s, "user.fred.a", "fred", "/x", "1", &a).result, STORE_OK);
-	assert_int_equal(run(s, (struct intent){ .op = INTENT_RENAME, .rename = { &pair, 1 } }, &a).result, STORE_OK);
+	assert_int_equal(
+		run(s, (struct intent){ .op = INTENT_RENAME, .rename = { .pairs = &pair, .count = 1 } }, &a).result,
+		STORE_OK);
 	assert_string_equal(value_of(s, "user.fred.b", 0, "fred", "/x"), "1");
 	assert_int_equal(annotate(s, 2, (struct uid_range){ 1, 3 }, "", "/y", "2", &a).result, STORE_OK);
 	assert_int_equal(count(s), 4);

@@ -252,7 +252,7 @@ static void deleted_mailbox_is_kept_under_another_name(void **state)
 	assert_int_equal(count_of(m, T_MAILBOX), 3);
 	/* Had back it has its messages, those that were expunged, and its limits. */
 	assert_int_equal(first_deleted(m, &back.from), id);
-	out = run(m, (struct intent){ .op = INTENT_RENAME, .rename = { &back, 1 } }, &a);
+	out = run(m, (struct intent){ .op = INTENT_RENAME, .rename = { .pairs = &back, .count = 1 } }, &a);
 	assert_int_equal(out.result, STORE_OK);
 	assert_int_equal(id_of(m, "user.fred"), id);
 	assert_int_equal(undelete(m, "user.fred", "", 0), 2);

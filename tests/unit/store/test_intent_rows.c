@@ -24,7 +24,7 @@ static const struct place_message messages[] = { { .body = TEXT("one") }, { .bod
 static struct append_target filings[] = { { .mailbox = TEXT("d") }, { .mailbox = TEXT("e") } };
 static const struct append_decision decision = { .inbox = TEXT("c"), .filings = filings, .filing_count = 2 };
 static struct append_target targets[] = { { .mailbox = TEXT("a") }, { .mailbox = TEXT("b"), .decision = &decision } };
-static const struct intent_import import = { .name = TEXT("a"), .rename = { pairs, 2 } };
+static const struct intent_import import = { .name = TEXT("a"), .rename = { .pairs = pairs, .count = 2 } };
 static const struct salvage_item message_item = { .kind = SALVAGE_MESSAGE, .name = TEXT("a"), .body = TEXT("one") };
 static const struct salvage_item expunge_item = { .kind = SALVAGE_EXPUNGE };
 static const struct salvage_item rename_item = { .kind = SALVAGE_RENAME, .name = TEXT("b") };
@@ -72,7 +72,7 @@ static const struct example {
 	  "departed a;",
 	  NO_ANSWER },
 	{ { .op = INTENT_PURGE, .purge = { ids, 2, 10 } }, ROUTE_NAMED, "", "purged #7;", { .at = 1 } },
-	{ { .op = INTENT_RENAME, .rename = { pairs, 2 } },
+	{ { .op = INTENT_RENAME, .rename = { .pairs = pairs, .count = 2 } },
 	  ROUTE_BY_SUBJECTS,
 	  "name a;name b;name c;name d;",
 	  "renamed a to b;renamed c to d;",
@@ -119,6 +119,11 @@ static const struct example {
 	{ { .op = INTENT_SUBSCRIBE, .subscribe = { TEXT("fred"), TEXT("a") } },
 	  ROUTE_BY_SUBJECTS,
 	  "user fred;",
+	  "",
+	  NO_ANSWER },
+	{ { .op = INTENT_FOLLOW, .follow = { .user = TEXT("fred"), .inbox = TEXT("a") } },
+	  ROUTE_BY_SUBJECTS,
+	  "name a;user fred;",
 	  "",
 	  NO_ANSWER },
 	{ { .op = INTENT_UNSUBSCRIBE, .subscribe = { TEXT("fred"), TEXT("a") } },

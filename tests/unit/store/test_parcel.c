@@ -278,7 +278,7 @@ static void more_life(struct store *s, unsigned *seed)
 	                                            .reader = BYTES_LIT("bob") } });
 	(void)append(s, "user.fred.0", "delivered", rand_r(seed) % 2 ? "once" : "twice", NULL);
 	if (rand_r(seed) % 2)
-		(void)do_one(s, (struct intent){ .op = INTENT_RENAME, .rename = { pairs, 3 } });
+		(void)do_one(s, (struct intent){ .op = INTENT_RENAME, .rename = { .pairs = pairs, .count = 3 } });
 	if (rand_r(seed) % 2)
 		(void)do_one(s, (struct intent){ .op = INTENT_UNDELETE,
 		                                 .undelete = { .name = BYTES_LIT("user.fred.3") } });
@@ -496,7 +496,7 @@ static void a_single_late_change_arrives(void **state)
 	const struct intent changes[] = {
 		create("user.fred.New"),
 		{ .op = INTENT_DELETE, .delete.name = work },
-		{ .op = INTENT_RENAME, .rename = { &renamed, 1 } },
+		{ .op = INTENT_RENAME, .rename = { .pairs = &renamed, .count = 1 } },
 		{ .op = INTENT_SET_ACL, .set_acl = { work, BYTES_LIT("fred\tlrs\t"), BYTES_LIT("fred\tlr\t") } },
 		{ .op = INTENT_SET_QUOTA, .set_quota = { .name = work, .limits = { { true }, { 1000 } } } },
 		{ .op = INTENT_SUBSCRIBE, .subscribe = { fred.user, fred.root } },

@@ -75,7 +75,7 @@ static enum store_result rename_to(struct store *s, const char *const (*names)[2
 
 	for (size_t i = 0; i < count; i++)
 		pairs[i] = (struct rename_pair){ bytes_of(names[i][0]), bytes_of(names[i][1]) };
-	r = run(s, (struct intent){ .op = INTENT_RENAME, .rename = { pairs, count } }, &a).result;
+	r = run(s, (struct intent){ .op = INTENT_RENAME, .rename = { .pairs = pairs, .count = count } }, &a).result;
 	arena_fini(&a);
 	return r;
 }

@@ -12,7 +12,7 @@
 static bool rename_stored(struct receiver *r, const struct copy *c, struct bytes to, struct bytes head)
 {
 	struct rename_pair pair = { c->stored, to };
-	struct intent_import in = { .how = IMPORT_RENAME, .rename = { &pair, 1 } };
+	struct intent_import in = { .how = IMPORT_RENAME, .rename = { .pairs = &pair, .count = 1 } };
 	struct change_list notes = { .arena = &r->arena };
 
 	change_note(&notes, COPY_HEAD, head);

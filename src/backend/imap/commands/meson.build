@@ -40,6 +40,7 @@ layer_sources += files(
   'cmd_xfer.c',
   'cmd_xfercheck.c',
   'cmd_xfile.c',
+  'cmd_xfollow.c',
   'cmd_xjmap.c',
   'cmd_xjmapwatch.c',
   'cmd_xkept.c',

@@ -169,7 +169,8 @@ void session_capabilities(struct session *s, struct buffer *to)
 		if (imap_is_like_cyrus(b->cfg, s->features))
 			buffer_add_str(to, " XLIST");
 		if (s->identity.is_proxy)
-			buffer_add_str(to, " XCAUSE XCYRUSIDS XOWNERSEEN XRESUME XPEER XRETRACT XJMAP XUSERNAMES");
+			buffer_add_str(to,
+			               " XCAUSE XCYRUSIDS XOWNERSEEN XRESUME XPEER XRETRACT XJMAP XUSERNAMES XFOLLOW");
 		if (session_may_replicate(s))
 			buffer_add_str(to, " X-REPLICATION X-SIEVE-MAILBOX");
 		if (b->limits->message_limit > 0)

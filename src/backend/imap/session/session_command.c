@@ -336,6 +336,8 @@ enum cmd_step session_dispatch(struct session *s, struct command *cmd)
 	else
 		session_enable(s, imap_command_enables(&cmd->c));
 	begin_command_audit(s, cmd);
+	if (session_begins_following(s, cmd))
+		return CMD_WANT_COMMIT;
 	handler = dispatch_handler(cmd->c.verb);
 	return handler != NULL ? session_with_threads(s, cmd, handler) : answer_bad(cmd, "unknown command");
 }

@@ -1,4 +1,5 @@
 /* session_input.c - what an IMAP client sends: commands, or lines for the command at hand. */
+#include "follow_plan.h"
 #include "position_gate.h"
 #include "session_private.h"
 
@@ -60,11 +61,12 @@ static size_t lower(size_t a, size_t b)
 	return a < b ? a : b;
 }
 
-static bool begins_with_xjmap(struct bytes input)
+/* NAME has a space on each side. */
+static bool begins_with_command(struct bytes input, const char *name)
 {
 	const struct bytes start = bytes_sub(input, 0, 80);
 
-	return bytes_starts_nocase(bytes_from(start, bytes_find(start, ' ')), BYTES_LIT(" XJMAP "));
+	return bytes_starts_nocase(bytes_from(start, bytes_find(start, ' ')), bytes_of(name));
 }
 
 /* The rest of a refused command is no position, whatever it looks like. */
@@ -84,7 +86,10 @@ static bool read_command(struct session *s)
 		limits.line = lower(limits.line, first->line);
 		limits.literal = limits.message = limits.messages = lower(limits.literal, first->literal);
 		limits.command = lower(limits.command, first->command);
-	} else if (s->identity.is_proxy && begins_with_xjmap(conn_input(s->client.conn))) {
+	} else if (s->identity.is_proxy && begins_with_command(conn_input(s->client.conn), " XFOLLOW ")) {
+		limits.literal += FOLLOW_MAX_LIST_BYTES;
+		limits.command += FOLLOW_MAX_LIST_BYTES;
+	} else if (s->identity.is_proxy && begins_with_command(conn_input(s->client.conn), " XJMAP ")) {
 		limits.message = limits.message > MAX_XJMAP_HEAD ? limits.message : MAX_XJMAP_HEAD;
 		limits.messages += MAX_XJMAP_HEAD;
 	}

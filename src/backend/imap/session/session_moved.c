@@ -92,6 +92,8 @@ bool session_names_moved(struct session *s, const struct command *cmd)
 		return false;
 	case IMAP_LIST: /* a frontend asks for the special uses of the user's own mailboxes */
 		return s->identity.is_proxy && (c->list_options & LIST_SELECT_SPECIAL_USE) != 0 && has_inbox_moved(s);
+	case IMAP_XFOLLOW:
+		return c->word_count > 2 && has_inbox_moved(s);
 	case IMAP_LSUB: /* subscriptions move with the INBOX */
 		return has_inbox_moved(s);
 	case IMAP_ESEARCH:

@@ -7,6 +7,7 @@
 #include "folder_rename.h"
 #include "folder_sharing.h"
 #include "folder_steps.h"
+#include "mail_follow.h"
 
 #define MAX_PLANNED_ENTRIES 4
 
@@ -60,7 +61,7 @@ static size_t planned_entries(const struct call *c, struct folder_tree *t, const
 		};
 	if (p->is_subscribed != f->is_subscribed && !c->is_owner)
 		entries_r[count++] = (struct mail_entry){ BYTES_LIT(METADATA_SUBSCRIBED),
-			                                  p->is_subscribed ? BYTES_LIT("true") : BYTES_NONE };
+			                                  bytes_of(p->is_subscribed ? "true" : "false") };
 	return count;
 }
 
@@ -146,7 +147,7 @@ static json_t *finish_new_folder(struct call *c, unsigned object, struct folder_
 		p.role = f->role;
 	if (p.sort_order == 0)
 		p.sort_order = f->sort_order;
-	if (!c->is_owner && !p.is_subscribed)
+	if (!c->is_owner && p.is_subscribed == mail_is_granted(&c->task.user, f->name, f->acl))
 		p.is_subscribed = f->is_subscribed;
 	if (!plan_first_sharing(c, t, f, given, &sharing) ||
 	    !apply_folder_plan(c, object, t, f, &p, &sharing, &has_changed))

@@ -7,6 +7,7 @@
 #include "acl_inherit.h"
 #include "arena_grow.h"
 #include "folder_label.h"
+#include "mail_follow.h"
 #include "mail_metadata.h"
 #include "mailbox_tree.h"
 
@@ -138,6 +139,18 @@ static struct bytes private_folder_entry(struct tree_loader *l, mailbox_id_t mai
 	return store_view_attribute(l->view, mailbox, &of, &value, NULL) == STORE_OK ? value : BYTES_NONE;
 }
 
+/* A guest's choice is stored with the folder. */
+static bool is_folder_subscribed(struct tree_loader *l, const struct folder *f)
+{
+	const struct mail_user *u = &l->call->task.user;
+	struct bytes choice;
+
+	if (l->call->is_owner)
+		return store_view_is_subscribed(l->view, u->names.user, f->name);
+	choice = private_folder_entry(l, f->mailbox, METADATA_SUBSCRIBED);
+	return choice.n > 0 ? bytes_equal_str(choice, "true") : mail_is_granted(u, f->name, f->acl);
+}
+
 static void read_folder_settings(struct tree_loader *l, struct folder *f)
 {
 	uint64_t order;
@@ -145,9 +158,7 @@ static void read_folder_settings(struct tree_loader *l, struct folder *f)
 	if (!bytes_to_u64(private_folder_entry(l, f->mailbox, METADATA_SORT_ORDER), INT32_MAX, &order))
 		order = 0;
 	f->sort_order = (uint32_t)order;
-	f->is_subscribed = l->call->is_owner
-	                           ? store_view_is_subscribed(l->view, l->call->task.user.names.user, f->name)
-	                           : bytes_equal_str(private_folder_entry(l, f->mailbox, METADATA_SUBSCRIBED), "true");
+	f->is_subscribed = is_folder_subscribed(l, f);
 	/* Clients hide a mailbox without a subscription, and all that is below it. */
 	for (struct folder *p = f->parent; f->is_subscribed && p != NULL && p->mailbox == 0; p = p->parent)
 		p->is_subscribed = true;

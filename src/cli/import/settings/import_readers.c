@@ -321,6 +321,22 @@ static bool check_group_folders(struct reader_walk *w, const struct map *table)
 	return true;
 }
 
+/* Roost would subscribe the user to each folder that is shared with them, so their choice has to be stated. */
+static bool hide_unsubscribed_folders(struct import_user *u)
+{
+	if (u->is_checking || u->is_switched || !u->has_subscriptions)
+		return true;
+	for (const struct import_folder *f = u->foreign; f < u->foreign + u->foreign_count; f++) {
+		if (!f->is_here || f->is_subscribed)
+			continue;
+		import_link_begin(&u->own, "UNSUBSCRIBE");
+		import_link_add(&u->own, bytes_of(f->target));
+		if (!import_link_run(&u->own, NULL, NULL, &u->why))
+			return false;
+	}
+	return true;
+}
+
 /* The user's home stores them. */
 static bool carry_subscriptions(struct import_user *u)
 {
@@ -335,7 +351,7 @@ static bool carry_subscriptions(struct import_user *u)
 	ok = ok && import_target_login(u) && import_wishes_subscribe(&w, u->foreign, u->foreign_count) &&
 	     import_wishes_fulfil(&w);
 	import_wishes_end(&w);
-	return ok;
+	return ok && hide_unsubscribed_folders(u);
 }
 
 bool import_readers(struct import_user *u)

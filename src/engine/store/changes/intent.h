@@ -36,6 +36,7 @@
 	INTENT(INTENT_MOVE, intent_move) \
 	INTENT(INTENT_SUBSCRIBE, intent_subscribe) \
 	INTENT(INTENT_UNSUBSCRIBE, intent_unsubscribe) \
+	INTENT(INTENT_FOLLOW, intent_follow) \
 	INTENT(INTENT_ATTRIBUTE, intent_attribute) \
 	INTENT(INTENT_SALVAGE, intent_salvage) \
 	INTENT(INTENT_SET_QUOTA, intent_set_quota) \
@@ -110,6 +111,7 @@ struct intent_create {
 	struct attribute_changes attributes; /* of the new mailbox */
 	const struct quota_limits *limits; /* it becomes a quota root with these, unless it is one; NULL: it does not */
 	uint32_t uidvalidity_above;        /* the highest of the server's other partitions */
+	struct bytes subscriber; /* its owner, who is subscribed to it if their INBOX is on this partition; or empty */
 };
 
 /* Remove a mailbox with all its messages. OK, NO_MAILBOX. */
@@ -144,6 +146,10 @@ struct intent_rename {
 		struct bytes from, to;
 	} * pairs;
 	size_t count;
+	/* The old and the new owner, if their subscriptions are to change; otherwise empty. An owner who stays keeps
+	 * their choice, and a new one is subscribed. This applies to owners whose INBOX is on this partition. */
+	struct bytes old_subscriber, new_subscriber;
+	bool adjusts_subscriptions; /* those, and the identity of an undeleted mailbox for its readers */
 };
 
 /* RENAME of INBOX (RFC 3501 section 6.3.5): make TO and move all messages of FROM there; FROM stays, empty. Answers the
@@ -397,6 +403,16 @@ struct intent_subscribe {
 	struct bytes name;
 };
 
+struct follow_plan;
+
+/* Carry out PLAN for USER, if the records at their INBOX still are OLD_RECORDS. A subscription that is over a limit is
+ * left out. OK, NO_MAILBOX, CONFLICT. */
+struct intent_follow {
+	struct bytes user, inbox;
+	struct bytes old_records;
+	const struct follow_plan *plan;
+};
+
 /* Do one item of a suffix that another member acknowledged alone, as far as nothing stands in the way; once only. OK,
  * with answer.salvage; where that is MERGED and the mailbox list changed, the directory has to be told of
  * answer.new_name (made, or with another ACL) and answer.gone_name. */
@@ -547,6 +563,7 @@ struct intent {
 		struct intent_attribute attribute;
 		struct intent_script script;
 		struct intent_subscribe subscribe; /* INTENT_SUBSCRIBE, INTENT_UNSUBSCRIBE */
+		struct intent_follow follow;
 		struct intent_salvage salvage;
 		struct intent_set_quota set_quota;
 		struct intent_place place;

@@ -24,6 +24,7 @@ layer_sources += files(
   'ops_salvage.c',
   'ops_script.c',
   'ops_seen.c',
+  'ops_subscribe.c',
   'ops_upkeep.c',
   'ops_user.c',
   'store_quotas.c',

@@ -21,6 +21,7 @@
 #include "ops_message.h"
 #include "ops_quota.h"
 #include "ops_seen.h"
+#include "ops_subscribe.h"
 #include "store_level.h"
 #include "store_room.h"
 #include "store_term.h"
@@ -165,6 +166,8 @@ static enum store_result make_mailbox(struct store_turn *turn, const struct inte
 			result = limit_check_given(turn, BYTES_NONE, in->name, &e);
 	}
 	if (result == STORE_OK)
+		result = subscriptions_prepare_create(turn, in);
+	if (result == STORE_OK)
 		result = turn_entry(turn, &e);
 	/* Made, but without its limits: only a turn that is dropped undoes that. */
 	if (result == STORE_OK && in->limits != NULL && index_quota(turn->txn, in->name, &ignored) != KV_OK) {
@@ -300,7 +303,11 @@ static enum store_result run_rename(struct store_turn *turn, struct intent *inte
 		result = limit_check_rename(turn, in);
 	for (size_t i = 0; result == STORE_OK && i < in->count; i++)
 		result = flag_undeleted_submissions(turn, &in->pairs[i], a);
-	return result == STORE_OK ? turn_entry(turn, &e) : result;
+	if (result == STORE_OK)
+		result = subscriptions_prepare_rename(turn, in, a);
+	if (result == STORE_OK)
+		result = turn_entry(turn, &e);
+	return result == STORE_OK ? subscriptions_finish_rename(turn, in) : result;
 }
 
 /* One entry has all messages and their attributes: fewer than a COPY takes. */
@@ -377,32 +384,6 @@ static enum store_result run_set_acl(struct store_turn *turn, struct intent *int
 	return result == STORE_OK ? turn_entry(turn, &e) : result;
 }
 
-static enum store_result run_subscribe(struct store_turn *turn, struct intent *intent, struct arena *a,
-                                       struct intent_answer *out)
-{
-	const struct intent_subscribe *in = &intent->subscribe;
-	const bool is_on = intent->op == INTENT_SUBSCRIBE;
-	struct entry e = { .type = ENTRY_SUBSCRIBE,
-		           .subscribe.user = in->user,
-		           .subscribe.name = in->name,
-		           .subscribe.is_on = is_on };
-	enum store_result result;
-	enum kv_result r;
-
-	(void)a;
-	(void)out;
-	if (!can_be_stored_name(in->user) || !can_be_stored_name(in->name) ||
-	    !index_subscription_fits(in->user, in->name))
-		return STORE_BAD;
-	r = index_subscription(turn->txn, in->user, in->name);
-	if (r == KV_FAILED)
-		return STORE_FAILED;
-	if ((r == KV_OK) == is_on)
-		return STORE_OK;
-	result = limit_check(turn, USAGE_SUBSCRIPTIONS, index_usage_user(in->user), is_on ? 1 : 0);
-	return result == STORE_OK ? turn_entry(turn, &e) : result;
-}
-
 /* The first of COUNT new UIDVALIDITYs for a restored partition.
  *
  * The same backup may have been restored before, and neither its content nor the clock can be trusted to differ from
@@ -471,12 +452,21 @@ static enum store_result run_epoch(struct store_turn *turn, struct intent *inten
 
 static uint64_t cost_of_create(const struct intent *in)
 {
-	return 2 * MAILBOX_NAME_MAX + in->create.acl.n + attributes_cost(&in->create.attributes);
+	return 2 * MAILBOX_NAME_MAX + in->create.acl.n + attributes_cost(&in->create.attributes) +
+	       subscription_cost(in->create.subscriber, in->create.name);
 }
 
 static uint64_t cost_of_rename(const struct intent *in)
 {
-	return in->rename.count * (MAILBOX_NAME_MAX + 16);
+	const struct intent_rename *r = &in->rename;
+	uint64_t cost = r->count * (MAILBOX_NAME_MAX + 16);
+
+	/* The two records of an undeletion are no larger than two more subscriptions to the old name. */
+	for (size_t i = 0; r->adjusts_subscriptions && i < r->count; i++) {
+		cost += 3 * subscription_cost(r->old_subscriber, r->pairs[i].from);
+		cost += subscription_cost(r->new_subscriber, r->pairs[i].to);
+	}
+	return cost;
 }
 
 static uint64_t cost_of_rename_inbox(const struct intent *in)
@@ -555,11 +545,6 @@ static void subjects_of_set_acl(struct intent *in, const struct subject_sink *to
 	subject_name(to, SUBJECT_NAME, in->set_acl.name);
 }
 
-static void subjects_of_subscribe(struct intent *in, const struct subject_sink *to)
-{
-	subject_name(to, SUBJECT_USER, in->subscribe.user);
-}
-
 const struct intent_row intent_barrier = { INTENT_FREES, NULL, run_barrier, ROUTE_TO_ALL, NULL, NULL, NULL };
 const struct intent_row intent_epoch = { INTENT_FREES, NULL, run_epoch, ROUTE_NAMED, NULL, NULL, NULL };
 const struct intent_row intent_create = { INTENT_GROWS,       cost_of_create,    run_create, ROUTE_BY_SUBJECTS,
@@ -577,7 +562,3 @@ const struct intent_row intent_rename_inbox = { INTENT_GROWS,
 	                                        NULL };
 const struct intent_row intent_set_acl = { INTENT_GROWS,        cost_of_acl, run_set_acl, ROUTE_BY_SUBJECTS,
 	                                   subjects_of_set_acl, NULL,        NULL };
-const struct intent_row intent_subscribe = { INTENT_CHANGES,        NULL, run_subscribe, ROUTE_BY_SUBJECTS,
-	                                     subjects_of_subscribe, NULL, NULL };
-const struct intent_row intent_unsubscribe = { INTENT_CHANGES,        NULL, run_subscribe, ROUTE_BY_SUBJECTS,
-	                                       subjects_of_subscribe, NULL, NULL };

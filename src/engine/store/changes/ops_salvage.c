@@ -272,7 +272,7 @@ static enum store_result do_rename(struct store_turn *turn, const struct intent_
 	const struct salvage_item *item = in->item;
 	struct intent_answer renamed = { 0 };
 	struct rename_pair pair = { .to = item->name };
-	const struct intent_rename want = { &pair, 1 };
+	const struct intent_rename want = { .pairs = &pair, .count = 1 };
 	const bool is_deletion = names_is_deleted(item->name, NULL, NULL); /* of a mailbox that is kept */
 	struct mailbox m, other;
 	bool was_made;

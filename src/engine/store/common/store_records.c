@@ -224,6 +224,20 @@ const struct record_rules record_table[RECORD_KINDS] = {
 		.at_cyrus = RECORD_NOT_NEEDED,
 		.in_restore = RECORD_LEFT_OUT,
 	},
+	/* Earlier releases dump these as a client's, and the dumps of two members are compared. */
+	[RECORD_FOLLOW] = {
+		.user = FOLLOW_USER,
+		.is_prefix = RECORD_NO,
+		.is_limited = RECORD_NO,
+		.on_full_disk = RECORD_NOT_WRITTEN,
+		.follows_renamed_inbox = RECORD_NO,
+		.is_salvaged = RECORD_NO,
+		.is_dumped = RECORD_YES,
+		.is_prefetched = RECORD_NO,
+		.in_move = RECORD_MOVES,
+		.at_cyrus = RECORD_NOT_NEEDED,
+		.in_restore = RECORD_LEFT_OUT,
+	},
 };
 
 enum record_kind record_kind_of(struct bytes user)

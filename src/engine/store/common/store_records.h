@@ -24,8 +24,14 @@
 #define QUOTA_USER "-quota"               /* QUOTA_ANNOTATIONS_NAME -> that limit of the root, in decimal KiB */
 #define QUEUE_USER "-queue"               /* the start of longer names (queue_copy_calls.c) */
 #define QUEUE_OWNERS_USER "-queue-owners" /* the mail queues that have ever had a copy here */
+#define FOLLOW_USER "-follow"             /* follow_plan.h */
 
 #define QUOTA_ANNOTATIONS_NAME "annotations"
+#define REMAINS_DELETION_MARK \
+	"deletion"                   /* of a mailbox: the number of the last deletion of a user that included it \
+	                              */
+#define FOLLOW_RECORDS "folders"     /* of an INBOX: the records of its user */
+#define FOLLOW_UNDELETED "undeleted" /* of a mailbox: it differs after each undeletion */
 
 enum record_kind {
 	RECORD_OF_CLIENT, /* metadata and annotations, and every name that is not listed above */
@@ -44,6 +50,7 @@ enum record_kind {
 	RECORD_IMPORT,
 	RECORD_QUOTA,
 	RECORD_QUEUE,
+	RECORD_FOLLOW,
 	RECORD_KINDS
 };
 

@@ -3,6 +3,7 @@ layer_sources += files(
   'fe_imap_copy.c',
   'fe_imap_esearch.c',
   'fe_imap_event_script.c',
+  'fe_imap_follow.c',
   'fe_imap_metadata.c',
   'fe_imap_notify.c',
   'fe_imap_operation.c',

@@ -5,7 +5,7 @@
 
 /* clang-format off */
 extern const struct api_route users_routes[], user_imports_routes[], logins_routes[], domains_routes[], aliases_routes[],
-	groups_routes[], quotas_routes[], folders_routes[], sessions_routes[], scripts_routes[];
+	groups_routes[], quotas_routes[], folders_routes[], sessions_routes[], scripts_routes[], shares_routes[];
 extern const struct api_route access_routes[];
 extern const struct api_route account_routes[];
 extern const struct api_route admins_routes[];
@@ -39,6 +39,7 @@ static const struct {
 	{ "Groups", groups_routes },
 	{ "Quotas", quotas_routes },
 	{ "Folders and rights", folders_routes },
+	{ "Folders and rights", shares_routes },
 	{ "Sessions", sessions_routes },
 	{ "Locks and limits on sending", sending_routes },
 	{ "Scripts", scripts_routes },

@@ -41,7 +41,7 @@ extern const struct cli_command
 	roost_sieve_run, roost_sieve_list, roost_sieve_failing, roost_sieve_audit;
 extern const struct cli_command roost_sieve_put, roost_sieve_activate, roost_sieve_deactivate, roost_sieve_delete;
 extern const struct cli_command roost_user_search;
-extern const struct cli_command roost_user_set;
+extern const struct cli_command roost_user_set, roost_user_share;
 extern const struct cli_command roost_user_vacation;
 extern const struct cli_command roost_user_forward;
 extern const struct cli_command roost_user_senders;
@@ -52,7 +52,7 @@ static const struct cli_command *const user_commands[] = {
 	&roost_user_disable, &roost_user_enable, &roost_user_blocked, &roost_user_confirm,
 	&roost_user_lock, &roost_user_unlock, &roost_user_reset_link, &roost_user_limit,
 	&roost_user_app_password, &roost_user_import_logins,
-	&roost_user_set,
+	&roost_user_set, &roost_user_share,
 	&roost_user_vacation,
 	&roost_user_forward,
 	&roost_user_senders,
@@ -89,8 +89,10 @@ extern const struct cli_command
 	roost_folder, roost_folder_create, roost_folder_delete, roost_folder_rename, roost_folder_list, roost_acl,
 	roost_acl_list, roost_acl_show, roost_acl_set, roost_acl_remove, roost_group, roost_group_create,
 	roost_group_delete, roost_group_add, roost_group_remove, roost_group_list, roost_group_show;
+extern const struct cli_command roost_folder_read_state;
 static const struct cli_command *const sharing_commands[] = {
-	&roost_folder, &roost_folder_create, &roost_folder_delete, &roost_folder_rename, &roost_folder_list, &roost_acl,
+	&roost_folder, &roost_folder_create, &roost_folder_delete, &roost_folder_rename, &roost_folder_list,
+	&roost_folder_read_state, &roost_acl,
 	&roost_acl_list, &roost_acl_show, &roost_acl_set, &roost_acl_remove, &roost_group, &roost_group_create,
 	&roost_group_delete, &roost_group_add, &roost_group_remove, &roost_group_list, &roost_group_show, NULL
 };

@@ -105,8 +105,10 @@ SETTINGS = """
     PUT BASE/forwarding {"addresses": []}
     PUT BASE/senders/far.example {"action": "block"}
     POST BASE/app-passwords {"name": "phone"}
-    GET BASE/<vacation|forwarding|senders|app-passwords>
-    DELETE BASE/<senders/far.example|app-passwords/phone>
+    PUT BASE/shares/boss@one.example {"access": "read"}
+    PUT BASE/read-state {"read_state": "separate"}
+    GET BASE/<vacation|forwarding|senders|app-passwords|shares|read-state>
+    DELETE BASE/<senders/far.example|app-passwords/phone|shares/boss@one.example>
     - site delete_things
     GET BASE/deleted-messages -> id=id
     POST BASE/deleted-messages/restore {"ids": ["$id"]}
@@ -139,6 +141,8 @@ SHARING = """
     roost calendar feed $ann home
     roost undelete user/$ann --list
     roost folder <create a$n@big.example backenda|rename a$n@big.example b$n@big.example|list --user $ann>
+    roost folder read-state b$n@big.example shared
+    roost user share $ann boss@one.example <read|none>
     roost group create team@big.example
     roost acl <set b$n@big.example group:team@big.example read|show b$n@big.example>
     roost group <add team@big.example $filler|show team@big.example|remove team@big.example $filler>
@@ -147,6 +151,8 @@ SHARING = """
     roost import-site --virtual $dir/virtual
     roost alias <add x@big.example $filler x@far.example|show x@big.example|list --user $filler|remove x@big.example $filler|delete x@big.example>
     POST /folders {"name": "c$n@big.example", "server": "backenda"}
+    PUT /folders/c$n@big.example/read-state {"read_state": "shared"}
+    GET /folders/c$n@big.example/read-state
     PATCH /folders/c$n@big.example {"name": "d$n@big.example"}
     PATCH /folders/d$n@big.example/quota {"quota": "1G"}
     PUT /folders/d$n@big.example/rights/$filler {"rights": "read"}

@@ -29,6 +29,7 @@ layer_sources += files(
   'route_servers.c',
   'route_sessions.c',
   'route_settings.c',
+  'route_shares.c',
   'route_sign_on.c',
   'route_status.c',
   'route_trace.c',

@@ -4,20 +4,16 @@
 
 #include "acl_words.h"
 #include "folder_admin.h"
-#include "group.h"
-#include "registry_remote.h"
+#include "grantee.h"
 #include "cluster.h"
 #include "user_name.h"
-
-#define GROUP_PREFIX "group:"
 
 /* ---- show ---- */
 
 struct acl_command {
 	struct folder_admin *f;
-	struct registry_remote *registry;
 	const char *who; /* as it is stored, without the minus of a denial */
-	bool is_known;
+	enum grantee_state state;
 };
 
 static bool run_acl_show(const struct args *a, struct fault *why)
@@ -77,47 +73,14 @@ static bool check_acl_set(const struct args *a, struct fault *why)
 	                 "this order");
 }
 
-static bool is_group(const char *who)
-{
-	return bytes_starts(bytes_of(who), BYTES_LIT(GROUP_PREFIX));
-}
-
-static bool look_up_identifier(void *arg, struct registry_txn *t, struct fault *why)
-{
-	struct acl_command *c = arg;
-	const struct config *config = c->f->args->config;
-	struct account account;
-
-	if (is_group(c->who)) {
-		const struct bytes name = group_name(t, config, bytes_of(c->who + strlen(GROUP_PREFIX)));
-
-		c->is_known = registry_get(t, GROUP_RECORDS, name) != NULL;
-	} else if (account_by_name(t, config, bytes_of(c->who), &account)) {
-		c->who = arena_str(c->f->arena, bytes_of(account.name));
-		c->is_known = true;
-	} else {
-		return registry_remote_find_inbox(c->registry, config, bytes_of(c->who), &c->is_known, why);
-	}
-	return true;
-}
-
-/* A group may come from another source, which only the backend knows. Without accounts nothing can be checked. */
 static bool check_identifier(struct acl_command *c, struct fault *why)
 {
-	const struct args *a = c->f->args;
-	bool is_old;
-
-	if (strcmp(c->who, "anyone") == 0) {
-		c->is_known = true;
+	if (!grantee_look_up(c->f->args, &c->who, &c->state, why))
+		return false;
+	if (c->state != GRANTEE_UNKNOWN || grantee_is_group(c->who) || args_has(c->f->args, "--force"))
 		return true;
-	}
-	c->registry = registry_remote_open_in(a->arena, a->config, &is_old, why);
-	if (c->registry == NULL)
-		return is_old;
-	return registry_remote_run(c->registry, look_up_identifier, c, why) &&
-	       (c->is_known || is_group(c->who) || args_has(a, "--force") ||
-	        fault_set(why, FAULT_CLIENT,
-	                  "there is no user %s; a group is written group:NAME, and --force accepts any name", c->who));
+	return fault_set(why, FAULT_CLIENT,
+	                 "there is no user %s; a group is written group:NAME, and --force accepts any name", c->who);
 }
 
 /* Without `crossdomains`, users see only the folders of their own domain. */
@@ -147,7 +110,7 @@ static bool parse_identifier(struct acl_command *c, const char **sign_r, struct 
 	bool ok = true;
 
 	c->who = typed + (typed[0] == '-');
-	if (!is_group(c->who) && !bytes_is_ascii(user_name_domain(c->f->args->config, bytes_of(c->who)))) {
+	if (!grantee_is_group(c->who) && !bytes_is_ascii(user_name_domain(c->f->args->config, bytes_of(c->who)))) {
 		ok = cluster_spell_user(c->f->args->config, bytes_of(c->who), &spelled, why);
 		c->who = arena_str(c->f->arena, buffer_bytes(&spelled));
 	}
@@ -173,10 +136,9 @@ static bool change_entry(struct acl_command *c, struct bytes name, const char *i
                          struct fault *why)
 {
 	struct folder_admin *f = c->f;
-	const char *who = folder_quote(f, bytes_of(identifier)), *letters = folder_letters(f, rights);
+	const char *letters = folder_letters(f, rights);
 
-	if (rights == 0 ? !folder_run(f, "DELETEACL", name, who, why)
-	                : !folder_run(f, "SETACL", name, arena_printf(f->arena, "%s %s", who, letters), why))
+	if (!folder_set_rights(f, name, identifier, rights, why))
 		return false;
 	PRINTER_ROW(f->args->out, cell_str(folder_display(f, name)), cell_str(identifier), cell_str(letters));
 	if (rights == 0)
@@ -203,7 +165,7 @@ static bool run_acl_set(const struct args *a, struct fault *why)
 		if (!change_entry(&c, targets.at[i].name, arena_printf(c.f->arena, "%s%s", sign, c.who), rights, why))
 			return false;
 	}
-	if (!c.is_known && c.registry != NULL && is_group(c.who))
+	if (c.state == GRANTEE_UNKNOWN && grantee_is_group(c.who))
 		(void)fprintf(stderr,
 		              "warning: `roost group` does not know %s; it must come from groups_file, the "
 		              "system or LDAP\n",

@@ -161,14 +161,15 @@ static enum fault_kind kind_of_refusal(struct bytes code, enum fault_kind otherw
 	return bytes_has_word(BYTES_LIT("ALREADYEXISTS OVERQUOTA LIMIT"), code) ? FAULT_LIMIT : otherwise;
 }
 
-bool folder_run(struct folder_admin *f, const char *verb, struct bytes name, const char *rest, struct fault *why)
+bool folder_query(struct folder_admin *f, const char *verb, struct bytes name, const char *rest, imap_values_fn *fn,
+                  void *arg, struct fault *why)
 {
 	const char *command = arena_printf(f->arena, "%s %s%s%s", verb, folder_argument(f, name),
 	                                   rest != NULL ? " " : "", rest != NULL ? rest : "");
 
 	if (f->imap == NULL && !connect_to_frontend(f, why))
 		return false;
-	if (imap_client_query(f->imap, bytes_of(command), read_acl_response, f, why))
+	if (imap_client_query(f->imap, bytes_of(command), fn, arg, why))
 		return true;
 	if (imap_client_is_done(f->imap))
 		(void)fault_set(why, kind_of_refusal(f->imap->response.code, why->kind), "%.*s",
@@ -176,8 +177,23 @@ bool folder_run(struct folder_admin *f, const char *verb, struct bytes name, con
 	return fault_context(why, "%s", folder_display(f, name));
 }
 
+bool folder_run(struct folder_admin *f, const char *verb, struct bytes name, const char *rest, struct fault *why)
+{
+	return folder_query(f, verb, name, rest, NULL, NULL, why);
+}
+
+bool folder_set_rights(struct folder_admin *f, struct bytes name, const char *identifier, acl_rights_t rights,
+                       struct fault *why)
+{
+	const char *who = folder_quote(f, bytes_of(identifier));
+
+	if (rights == 0)
+		return folder_run(f, "DELETEACL", name, who, why);
+	return folder_run(f, "SETACL", name, arena_printf(f->arena, "%s %s", who, folder_letters(f, rights)), why);
+}
+
 bool folder_get_acl(struct folder_admin *f, struct bytes name, struct fault *why)
 {
 	buffer_clear(&f->acl);
-	return folder_run(f, "GETACL", name, NULL, why);
+	return folder_query(f, "GETACL", name, NULL, read_acl_response, f, why);
 }

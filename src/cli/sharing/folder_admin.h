@@ -53,6 +53,12 @@ const char *folder_argument(struct folder_admin *f, struct bytes name);
 const char *folder_quote(struct folder_admin *f, struct bytes text);
 /* Run "VERB NAME REST" at a frontend. REST may be NULL. A refusal names the folder. */
 bool folder_run(struct folder_admin *f, const char *verb, struct bytes name, const char *rest, struct fault *why);
+/* The same, and FN receives the untagged responses. */
+bool folder_query(struct folder_admin *f, const char *verb, struct bytes name, const char *rest, imap_values_fn *fn,
+                  void *arg, struct fault *why);
+/* Replace the entry of IDENTIFIER. Without RIGHTS it is removed. */
+bool folder_set_rights(struct folder_admin *f, struct bytes name, const char *identifier, acl_rights_t rights,
+                       struct fault *why);
 /* Sets f->acl. */
 bool folder_get_acl(struct folder_admin *f, struct bytes name, struct fault *why);
 

@@ -19,6 +19,34 @@ static bool inherits_from(const struct config *config, enum shown_tree tree, str
 	return names_is_below_in_alt_tree(name, parent);
 }
 
+static bool shares_new_folders(const struct config *config, struct bytes acl)
+{
+	acl_rights_t rights;
+	struct bytes who;
+
+	while (acl_next_with(config, &acl, &who, &rights)) {
+		if ((rights & ACL_NEW_FOLDERS) != 0)
+			return true;
+	}
+	return false;
+}
+
+/* The denials come along, because they may except a member from the rights of a group. */
+static void add_entries_for_new_folders(const struct config *config, struct bytes inbox_acl, struct bytes owner,
+                                        struct buffer *to)
+{
+	acl_rights_t rights;
+	struct bytes who;
+
+	while (acl_next_with(config, &inbox_acl, &who, &rights)) {
+		const bool is_inherited = (rights & ACL_NEW_FOLDERS) != 0 || bytes_starts(who, BYTES_LIT("-"));
+
+		rights &= ~(acl_rights_t)ACL_NEW_FOLDERS;
+		if (is_inherited && !names_same_user(config, who, owner))
+			acl_set(to, BYTES_NONE, who, rights);
+	}
+}
+
 struct bytes acl_inherit(const struct config *config, enum shown_tree tree, struct bytes name, struct acl_parent parent,
                          struct arena *a)
 {
@@ -29,6 +57,8 @@ struct bytes acl_inherit(const struct config *config, enum shown_tree tree, stru
 		return arena_copy(a, acl_entries(parent.acl));
 	if (names_owner(&names, name, &owner))
 		acl_write_default(&acl, buffer_bytes(&owner));
+	if (names_is_user_root(parent.name) && shares_new_folders(config, parent.acl))
+		add_entries_for_new_folders(config, parent.acl, buffer_bytes(&owner), &acl);
 	buffer_fini(&owner);
 	return arena_adopt(a, &acl);
 }

@@ -1,7 +1,8 @@
 /* acl_inherit.h - decides which ACL a new mailbox gets, from the nearest mailbox above it or from `defaultacl`. Pure.
  *
  * Internally all of a user's folders are below the INBOX, but users may see them beside it. Such a folder starts with
- * its owner's rights alone, so that sharing the INBOX opens nothing else. */
+ * its owner's rights alone, so that sharing the INBOX opens nothing else. An entry with ACL_NEW_FOLDERS is the
+ * exception. */
 #ifndef ROOST_PROTOCOL_NAMES_ACL_INHERIT_H
 #define ROOST_PROTOCOL_NAMES_ACL_INHERIT_H
 

@@ -18,6 +18,8 @@ struct bytes acl_letters_of_word(struct bytes text)
 
 const char *acl_word_of_rights(acl_rights_t rights)
 {
+	if (rights != ACL_NEW_FOLDERS)
+		rights &= ~(acl_rights_t)ACL_NEW_FOLDERS;
 	for (size_t i = 0; i < sizeof(rights_words) / sizeof(rights_words[0]); i++) {
 		acl_rights_t named;
 

@@ -10,6 +10,7 @@ import { showAppPasswords, showPassword } from "./passwords.js";
 import { followResetLink } from "./reset.js";
 import { showForwarding, showSenders, showVacation } from "./rules.js";
 import { showSetup } from "./setup.js";
+import { showSharing } from "./sharing.js";
 
 await followResetLink();
 start({
@@ -20,6 +21,7 @@ start({
 		{ path: "/calendars", title: "Calendars and contacts", symbol: "calendar", show: showCalendars },
 		{ path: "/out-of-office", title: "Out of office", symbol: "clock", group: "Mail", show: showVacation },
 		{ path: "/forwarding", title: "Forwarding", symbol: "forward", group: "Mail", show: showForwarding },
+		{ path: "/sharing", title: "Sharing", symbol: "folder", group: "Mail", show: showSharing },
 		{ path: "/senders", title: "Senders", symbol: "group", group: "Mail", show: showSenders },
 		{ path: "/deleted", title: "Deleted mail", symbol: "restore", group: "Mail", show: showDeleted },
 		{ path: "/setup", title: "Set up a mail app", symbol: "mail", group: "Mail", show: showSetup },

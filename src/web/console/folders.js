@@ -5,8 +5,9 @@ import { h } from "../shared/dom.js";
 import { checkbox, field, select } from "../shared/form.js";
 import { pagedList } from "../shared/list.js";
 import { loaded } from "../shared/load.js";
+import { readStateRow } from "../shared/sharing.js";
 import { rememberQuery } from "../shared/shell.js";
-import { badge, button, card, heading } from "../shared/widgets.js";
+import { badge, button, card, facts, heading } from "../shared/widgets.js";
 import { addButton, change, go, link, qualified, rowButton } from "./parts.js";
 
 const PRESETS = { read: "Read", post: "Read and post", write: "Read and write", all: "All rights" };
@@ -81,7 +82,12 @@ function rightsCard(folder, caller) {
 	return card("Rights", { actions: rowButton("Share", "the folder", grant) }, list);
 }
 
+function readStateCard({ name }) {
+	const route = path`/folders/${name}/read-state`;
+	return card("Reading", {}, loaded(() => get(route), (setting, reload) => facts([readStateRow(route, setting, reload)])));
+}
+
 export function folderPage({ caller, names: [name] }) {
 	return [heading(name, { parent: link("/folders", "All shared folders") }), loaded(() => get(path`/folders/${name}`), folder =>
-		[rightsCard(folder, caller), !folder.name.startsWith("user/") && h("div.actions", button("Delete folder", () => deleteFolder(folder), { kind: "danger" }))])];
+		[rightsCard(folder, caller), readStateCard(folder), !folder.name.startsWith("user/") && h("div.actions", button("Delete folder", () => deleteFolder(folder), { kind: "danger" }))])];
 }

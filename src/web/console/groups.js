@@ -65,7 +65,7 @@ function memberCard(group, caller) {
 	});
 	const removeMember = member => change({
 		title: `Remove ${member.name}?`,
-		text: `The user loses the rights of ${group.name}.`,
+		text: `The user loses the rights of ${group.name}, including any to send as a team.`,
 		action: "Remove",
 		submit: () => remove(route + path`/${member.deleted ? member.id : member.name}`),
 		done: `${member.name} was removed.`,

@@ -25,6 +25,7 @@ import { userCalendarsPage } from "./user-calendars.js";
 import { userDeletedPage } from "./user-deleted.js";
 import { userLoginsPage } from "./user-logins.js";
 import { userFiltersPage } from "./user-scripts.js";
+import { userSharingPage } from "./user-sharing.js";
 import { userStoragePage } from "./user-storage.js";
 import { usersPage } from "./users.js";
 
@@ -59,6 +60,7 @@ function pages(caller) {
 		{ path: "/users/*/storage", show: userStoragePage },
 		{ path: "/users/*/logins", show: userLoginsPage },
 		{ path: "/users/*/filters", show: userFiltersPage },
+		{ path: "/users/*/sharing", show: userSharingPage },
 		{ path: "/users/*/calendars", show: userCalendarsPage },
 		{ path: "/users/*/deleted", show: userDeletedPage },
 		{ path: "/domains/*", show: domainPage },

@@ -63,7 +63,7 @@ function deleteScript(user, { name }, after) {
 	});
 }
 
-function editReply(user, { enabled, subject, text, start, end }, after) {
+export function editReply(user, { enabled, subject, text, start, end }, after) {
 	return change({
 		title: "Out-of-office reply",
 		fields: [checkbox("Send the reply", "enabled", { checked: enabled }), field("Subject", "subject", { value: subject }),
@@ -88,7 +88,7 @@ function editForwarding(user, { addresses, keep_copy }, after) {
 	});
 }
 
-function describeReply({ enabled, active, start, end, problem }) {
+export function describeReply({ enabled, active, start, end, problem }) {
 	return !enabled ? quiet("Off") : [active ? "On" : "Not being sent now", start && [", from ", time(start)], end && [", until ", time(end)],
 		problem && h("p", state("warning", problem))];
 }

@@ -5,7 +5,7 @@ import { h } from "../shared/dom.js";
 import { heading } from "../shared/widgets.js";
 import { link } from "./parts.js";
 
-const TABS = { "": "Account", "/storage": "Storage", "/logins": "Logins", "/filters": "Filters", "/calendars": "Calendars", "/deleted": "Deleted mail" };
+const TABS = { "": "Account", "/storage": "Storage", "/logins": "Logins", "/filters": "Filters", "/sharing": "Sharing", "/calendars": "Calendars", "/deleted": "Deleted mail" };
 
 export function userTabs(name, current) {
 	const tab = ([suffix, title]) => h("a", { href: path`#/users/${name}` + suffix, "aria-current": suffix === current && "page" }, title);

@@ -6,8 +6,9 @@ import { checkbox, field } from "../shared/form.js";
 import { ago, day } from "../shared/format.js";
 import { pagedList } from "../shared/list.js";
 import { rememberQuery } from "../shared/shell.js";
-import { badge, card, heading, quiet, usage } from "../shared/widgets.js";
+import { badge, button, card, heading, quiet, usage } from "../shared/widgets.js";
 import { addButton, change, go, link, newPasswordField, parseSize, qualified, serverField, sizeField, userLink, withoutEmpty } from "./parts.js";
+import { createTeamMailbox } from "./team.js";
 
 export function userBadges(user) {
 	return [user.disabled && badge("critical", user.locked ? "Locked" : "Disabled"), user.held && badge("warning", "Held"),
@@ -75,6 +76,6 @@ export function usersPage({ caller, query }) {
 	});
 	return [heading(query.domain ? `Users of ${query.domain}` : "Users", {
 		parent: query.domain && link("/users", "All users"),
-		actions: addButton("New user", () => createUser(caller, query.domain)),
+		actions: [button("New team mailbox", () => createTeamMailbox(caller, query.domain)), addButton("New user", () => createUser(caller, query.domain))],
 	}), card(null, {}, list)];
 }

@@ -8,6 +8,8 @@
 #include "imap_command.h"
 #include "imap_date.h"
 #include "imap_framer.h"
+#include "imap_outline.h"
+#include "utf8.h"
 #include "imap_lex.h"
 #include "imap_writer.h"
 
@@ -201,6 +203,17 @@ static void check_passed_on(struct bytes command, const struct imap_command *is)
 	buffer_fini(&passed);
 }
 
+static void check_outline(struct bytes command)
+{
+	const struct imap_response answer = { .word = BYTES_LIT("BAD"), .text = command };
+	struct imap_outline o = { 0 };
+
+	imap_outline_make(&o, command, &answer, imap_outline_may_lose_sync(command, &answer));
+	FUZZ_CHECK(o.command.n <= IMAP_OUTLINE_MAX + 4 && utf8_is_printable(buffer_bytes(&o.command)));
+	FUZZ_CHECK(o.answer.n <= IMAP_OUTLINE_MAX + 4 && utf8_is_printable(buffer_bytes(&o.answer)));
+	imap_outline_fini(&o);
+}
+
 static void parse(struct bytes command, bool is_framed)
 {
 	struct arena a = { 0 };
@@ -221,6 +234,7 @@ static void parse(struct bytes command, bool is_framed)
 		break;
 	}
 	fuzz_touch(bytes_of(imap_command_name(&c)));
+	check_outline(command);
 	arena_fini(&a);
 }
 

@@ -66,6 +66,10 @@ bool search_command_begin(struct session *s, struct command *cmd, struct search_
 		                   .criterion_count = cmd->c.criterion_count,
 		                   .algorithm = cmd->c.algorithm };
 
+	if (imap_command_needs_charset(&cmd->c, s->features)) {
+		(void)answer_bad(cmd, IMAP_NEEDS_CHARSET);
+		return false;
+	}
 	sc->mailbox = (struct query_mailbox){ s->selected->id, s->selected->rights };
 	if (!begin_query(s, cmd, sc, &spec))
 		return false;

@@ -113,6 +113,11 @@ bool imap_command_uses_numbers(const struct imap_command *c)
 	       imap_command_has_condition(c, CONDITION_NUMBERS) || (c->qresync != NULL && c->qresync->has_match);
 }
 
+bool imap_command_needs_charset(const struct imap_command *c, unsigned enabled)
+{
+	return c->missing_charset != NULL && (enabled & IMAP_F_UTF8) == 0;
+}
+
 bool imap_command_is_plain_append(const struct imap_command *c)
 {
 	return c->verb == IMAP_APPEND && c->message_count == 1 && c->messages[0].part_count == 0;
@@ -128,7 +133,7 @@ unsigned imap_command_enables(const struct imap_command *c)
 	return has ? IMAP_F_CONDSTORE : 0;
 }
 
-static const struct imap_row *find_row(struct bytes word)
+const struct imap_row *imap_row_named(struct bytes word)
 {
 	if (bytes_equal_nocase_str(word, "LOCALAPPEND"))
 		return &rows[IMAP_APPEND];
@@ -184,7 +189,7 @@ enum imap_parse imap_command_parse(struct bytes command, const struct imap_comma
 		if (!imap_take_space(&p.c, why) || !imap_take_atom(&p.c, &word, why))
 			return IMAP_PARSE_BAD;
 	}
-	cmd_r->row = find_row(word);
+	cmd_r->row = imap_row_named(word);
 	if (cmd_r->row == NULL || (cmd_r->is_uid && (cmd_r->row->traits & IMAP_T_HAS_UID) == 0)) {
 		cmd_r->row = NULL;
 		(void)fault_set(why, FAULT_CLIENT, "unknown command \"%.*s\"", BYTES_FMT(bytes_sub(word, 0, 32)));

@@ -394,6 +394,7 @@ struct imap_command {
 	struct sort_criterion *criteria; /* SORT */
 	size_t criterion_count;
 	enum thread_algorithm algorithm; /* THREAD */
+	const uint8_t *missing_charset;  /* SORT, THREAD: where in the command it belongs; NULL: it is there */
 
 	bool has_fuzzy;      /* SEARCH, SORT, THREAD, ESEARCH: a FUZZY key is in it */
 	bool has_modseq;     /* FETCH CHANGEDSINCE, STORE UNCHANGEDSINCE; SEARCH: a MODSEQ key is in it */
@@ -464,6 +465,11 @@ bool imap_command_uses_numbers(const struct imap_command *c);
 /* Whether its result depends on the user's subscriptions. */
 bool imap_command_reads_subscriptions(const struct imap_command *c);
 #define IMAP_UIDREQUIRED "message numbers are not allowed once UIDONLY is enabled"
+
+/* Whether C lacks a charset that a session with the features ENABLED must send. Some libraries omit it from SORT and
+ * THREAD after ENABLE UTF8=ACCEPT, as RFC 6855 section 3 requires for SEARCH. */
+bool imap_command_needs_charset(const struct imap_command *c, unsigned enabled);
+#define IMAP_NEEDS_CHARSET "a charset must precede the search keys"
 
 /* Whether C is an APPEND that may be pipelined: of one message, and without CATENATE, which may name a queued one. */
 bool imap_command_is_plain_append(const struct imap_command *c);

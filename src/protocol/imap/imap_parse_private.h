@@ -30,6 +30,11 @@ bool imap_parse_fetch(struct imap_parser *p);
 /* "(UID FLAGS)". */
 bool imap_take_fetch_list(struct imap_parser *p, struct fetch_item **items_r, size_t *count_r);
 bool imap_parse_search(struct imap_parser *p);
+bool imap_is_search_key(struct bytes word);
+/* How many arguments of free text follow the search key WORD; 0 for any other word. */
+unsigned imap_search_key_texts(struct bytes word);
+/* The command that WORD names, or NULL. */
+const struct imap_row *imap_row_named(struct bytes word);
 /* "subtree (a b)". */
 bool imap_take_filter(struct imap_parser *p, struct mailbox_filter *f);
 /* The next of a growing array in the arena, AT with room for CAP of SIZE bytes, not zeroed. */

@@ -423,13 +423,51 @@ bool imap_parse_search(struct imap_parser *p)
 	return take_keys(&s, &p->cmd->search) && check_relevancy(p);
 }
 
-/* "charset keys", behind what SORT and THREAD have before it. */
+bool imap_is_search_key(struct bytes word)
+{
+	return find_row(word) != NULL || bytes_equal_nocase_str(word, "FUZZY");
+}
+
+unsigned imap_search_key_texts(struct bytes word)
+{
+	const struct search_row *row = find_row(word);
+
+	switch (row != NULL ? row->argument : ARG_NONE) {
+	case ARG_STRING:
+	case ARG_KEYWORD:
+		return 1;
+	case ARG_FIELD:
+		return 2;
+	case ARG_ANNOTATION:
+		return 3;
+	default:
+		return 0;
+	}
+}
+
+static bool begins_with_search_key(struct bytes rest)
+{
+	const struct bytes word = bytes_cut(&rest, ' ');
+
+	if (word.n == 0)
+		return false;
+	if (bytes_find(BYTES_LIT("(*$"), word.p[0]) < 3 || ascii_is_digit(word.p[0]))
+		return true;
+	return imap_is_search_key(word);
+}
+
+/* "[charset] keys", behind what SORT and THREAD have before it. */
 static bool take_program(struct imap_parser *p)
 {
 	struct search_state s = { .p = p };
 
-	return imap_take_space(&p->c, p->why) && imap_take_astring(&p->c, p->a, &p->cmd->charset, p->why) &&
-	       imap_take_space(&p->c, p->why) && take_keys(&s, &p->cmd->search);
+	if (!imap_take_space(&p->c, p->why))
+		return false;
+	if (begins_with_search_key(cursor_rest(&p->c)))
+		p->cmd->missing_charset = p->c.p;
+	else if (!imap_take_astring(&p->c, p->a, &p->cmd->charset, p->why) || !imap_take_space(&p->c, p->why))
+		return false;
+	return take_keys(&s, &p->cmd->search);
 }
 
 /* "[RETURN (...)] (REVERSE DATE SUBJECT) charset keys" (RFC 5256, RFC 5267 section 3). */

@@ -1,4 +1,4 @@
-/* trace.c - lines wait as text in one bounded buffer. The thread takes all of it, with a pause between two writes: a
+/* trace.c - lines wait as text in bounded buffers. The thread takes all of them, with a pause between two writes: a
  * busy daemon wakes it, and writes to the disk, once for many lines.
  *
  * Lines that find no room in the buffer or on the disk are counted, and the next write notes the gap. A crash loses
@@ -25,13 +25,13 @@ static struct {
 	const struct config *_Atomic config; /* NULL: not started */
 	char *dir;
 	pthread_t thread;
-	bool is_failing; /* the thread's */
-	_Atomic uint64_t lost;
+	bool is_failing[TRACE_RECORDS]; /* the thread's */
+	_Atomic uint64_t lost[TRACE_RECORDS];
 
 	pthread_mutex_t lock; /* guards what follows */
 	pthread_cond_t came, went;
-	struct buffer waiting;
-	uint64_t sent, written; /* calls of trace_send() */
+	struct buffer waiting[TRACE_RECORDS];
+	uint64_t sent, written; /* calls of queue_trace_lines() */
 	bool is_stopping;
 } tracer = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
@@ -77,32 +77,36 @@ static void log_trace_lines(struct bytes lines, bool to_listeners)
 	}
 }
 
-static bool record_lines(struct bytes lines)
+static bool record_lines(enum trace_record record, struct bytes lines)
 {
-	const uint64_t size = config_number(tracer.config, "trace_size");
+	const uint64_t divisor = record == TRACE_OF_MAIL ? 1 : TRACE_COMMANDS_DIVISOR;
+	const uint64_t size = config_number(tracer.config, "trace_size") / divisor;
+	char *dir = trace_files_directory(tracer.dir, record);
 	struct fault why;
-	const bool ok = size == 0 || trace_files_append(tracer.dir, size, lines, &why);
+	const bool ok = size == 0 || trace_files_append(dir, size, lines, &why);
 
-	if (!ok && !tracer.is_failing)
+	free(dir);
+	if (!ok && !tracer.is_failing[record])
 		log_event(LOG_WARNING, "mail.record.paused", LOG_FAULT(&why));
-	tracer.is_failing = !ok;
+	tracer.is_failing[record] = !ok;
 	return ok;
 }
 
-static void write_waiting(struct buffer *lines)
+static void write_waiting(enum trace_record record, struct buffer *lines)
 {
-	const uint64_t lost = tracer.lost;
+	const uint64_t lost = tracer.lost[record];
 	const size_t n = lines->n;
 
 	if (lost > 0)
 		trace_add(lines, &(struct trace_line){ .kind = TRACE_GAP, .number[TRACE_COUNT] = lost });
-	if (record_lines(buffer_bytes(lines))) {
-		tracer.lost -= lost;
+	if (record_lines(record, buffer_bytes(lines))) {
+		tracer.lost[record] -= lost;
 	} else {
 		lines->n = n;
-		tracer.lost += count_lines(buffer_bytes(lines));
+		tracer.lost[record] += count_lines(buffer_bytes(lines));
 	}
-	log_trace_lines(buffer_bytes(lines), false);
+	if (record == TRACE_OF_MAIL)
+		log_trace_lines(buffer_bytes(lines), false);
 	buffer_fini(lines);
 }
 
@@ -113,23 +117,24 @@ static void *run_tracer(void *arg)
 	(void)arg;
 	log_set_bulk();
 	for (bool is_last = false; !is_last;) {
-		struct buffer lines;
+		struct buffer lines[TRACE_RECORDS];
 		uint64_t sent, rested_ns;
 
 		(void)pthread_mutex_lock(&tracer.lock);
-		while (tracer.waiting.n == 0 && !tracer.is_stopping)
+		while (tracer.written == tracer.sent && !tracer.is_stopping)
 			(void)pthread_cond_wait(&tracer.came, &tracer.lock);
 		if (!tracer.is_stopping && (rested_ns = clock_mono_ns() - written_ns) < TRACE_REST_NS) {
 			(void)pthread_mutex_unlock(&tracer.lock);
 			thread_sleep_us((TRACE_REST_NS - rested_ns) / 1000);
 			(void)pthread_mutex_lock(&tracer.lock);
 		}
-		lines = tracer.waiting;
-		tracer.waiting = (struct buffer){ 0 };
+		memcpy(lines, tracer.waiting, sizeof(lines));
+		memset(tracer.waiting, 0, sizeof(tracer.waiting));
 		sent = tracer.sent;
 		is_last = tracer.is_stopping;
 		(void)pthread_mutex_unlock(&tracer.lock);
-		write_waiting(&lines);
+		for (enum trace_record record = 0; record < TRACE_RECORDS; record++)
+			write_waiting(record, &lines[record]);
 		(void)pthread_mutex_lock(&tracer.lock);
 		tracer.written = sent;
 		(void)pthread_cond_broadcast(&tracer.went);
@@ -196,20 +201,25 @@ void trace_add(struct buffer *lines, const struct trace_line *l)
 	trace_line_write(lines, &told);
 }
 
+static void queue_trace_lines(enum trace_record record, struct bytes lines)
+{
+	(void)pthread_mutex_lock(&tracer.lock);
+	if (tracer.waiting[record].n < TRACE_WAITING_MAX) {
+		buffer_add(&tracer.waiting[record], lines);
+		tracer.sent++;
+	} else {
+		tracer.lost[record] += count_lines(lines);
+	}
+	(void)pthread_mutex_unlock(&tracer.lock);
+	(void)pthread_cond_signal(&tracer.came);
+}
+
 void trace_send(struct buffer *lines)
 {
 	if (lines->n > 0 && trace_is_on()) {
 		/* Listeners do not wait, and have to hear of a message before they hear of its flags. */
 		log_trace_lines(buffer_bytes(lines), true);
-		(void)pthread_mutex_lock(&tracer.lock);
-		if (tracer.waiting.n < TRACE_WAITING_MAX) {
-			buffer_add(&tracer.waiting, buffer_bytes(lines));
-			tracer.sent++;
-		} else {
-			tracer.lost += count_lines(buffer_bytes(lines));
-		}
-		(void)pthread_mutex_unlock(&tracer.lock);
-		(void)pthread_cond_signal(&tracer.came);
+		queue_trace_lines(TRACE_OF_MAIL, buffer_bytes(lines));
 	}
 	buffer_fini(lines);
 }
@@ -222,6 +232,17 @@ void trace_tell(const struct trace_line *l)
 	trace_send(&line);
 }
 
+void trace_store_command(const struct trace_line *l)
+{
+	const enum trace_record record = l->text[TRACE_ACCOUNT].n > 0 ? TRACE_OF_RECORDINGS : TRACE_OF_REFUSALS;
+	struct buffer line = { 0 };
+
+	trace_add(&line, l);
+	if (trace_is_on())
+		queue_trace_lines(record, buffer_bytes(&line));
+	buffer_fini(&line);
+}
+
 uint64_t trace_flush(void)
 {
 	const struct timespec until = clock_deadline(TRACE_FLUSH_MS);
@@ -232,7 +253,7 @@ uint64_t trace_flush(void)
 			break;
 	}
 	(void)pthread_mutex_unlock(&tracer.lock);
-	return tracer.lost;
+	return tracer.lost[TRACE_OF_MAIL] + tracer.lost[TRACE_OF_REFUSALS] + tracer.lost[TRACE_OF_RECORDINGS];
 }
 
 const char *trace_directory(void)

@@ -19,6 +19,8 @@ void trace_tell(const struct trace_line *l);
 /* The same in two steps. trace_send() frees LINES. */
 void trace_add(struct buffer *lines, const struct trace_line *l);
 void trace_send(struct buffer *lines);
+/* L is about a client's command. It is neither logged nor sent to webhooks. */
+void trace_store_command(const struct trace_line *l);
 /* Wait, a second at most, until all that was told is written. Returns how many lines are lost without a gap in the
  * record that says so. */
 uint64_t trace_flush(void);

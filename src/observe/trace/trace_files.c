@@ -20,6 +20,15 @@
 #define TRACE_LEAVES_FREE (1ull << 30) /* or a tenth of the disk, if that is less */
 #define TRACE_READ_BYTES (256u << 10)  /* more than any line */
 
+char *trace_files_directory(const char *dir, enum trace_record record)
+{
+	static const char *const suffixes[TRACE_RECORDS] = {
+		[TRACE_OF_MAIL] = "", [TRACE_OF_REFUSALS] = "/refused", [TRACE_OF_RECORDINGS] = "/recorded"
+	};
+
+	return must_printf("%s%s", dir, suffixes[record]);
+}
+
 static int open_numbered(const char *dir, size_t number, int flags)
 {
 	char *path = must_printf("%s/%zu", dir, number);

@@ -32,6 +32,10 @@ enum trace_kind {
 	TRACE_PURGED,
 	TRACE_DEPARTED,
 	TRACE_GAP,
+	/* Of IMAP clients: */
+	TRACE_COMMAND_REFUSED,
+	TRACE_COMMAND_RECORDED,
+	TRACE_COMMANDS_OMITTED,
 	/* From Postfix's log (postfix_log.h): */
 	TRACE_MTA_OPENED,
 	TRACE_MTA_NAMED,
@@ -64,6 +68,9 @@ enum trace_text {
 	TRACE_QUEUE,
 	TRACE_JOB,
 	TRACE_CLIENT,
+	TRACE_PROGRAM,
+	TRACE_COMMAND,
+	TRACE_ACCOUNT, /* its id; only in a recording */
 	TRACE_VIA,
 	TRACE_SERVER,
 	TRACE_WHY,

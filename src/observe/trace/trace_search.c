@@ -2,30 +2,47 @@
  * of them are parsed. */
 #include "trace_search.h"
 
+#include <stdlib.h>
+
 #include "trace_files.h"
 
 #define TRACE_FOUND_MAX (4u << 20)
+#define MAX_FOUND_REFUSALS 200 /* more would bury the user's mail */
 
 struct trace_term {
-	enum term_kind { TERM_NAME, TERM_MAILBOX, TERM_USER, TERM_FROM } kind;
+	enum term_kind { TERM_NAME, TERM_MAILBOX, TERM_USER, TERM_FROM, TERM_RECORDING } kind;
 	uint64_t uid;                  /* 0: all of the mailbox */
 	const struct trace_term *next; /* of the same value */
 };
 
+static bool read_term_kind(struct bytes word, enum term_kind *kind_r)
+{
+	static const char *const words[] = { [TERM_NAME] = "name",
+		                             [TERM_MAILBOX] = "mailbox",
+		                             [TERM_USER] = "user",
+		                             [TERM_FROM] = "from",
+		                             [TERM_RECORDING] = "recording" };
+
+	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+		if (bytes_equal_str(word, words[i])) {
+			*kind_r = (enum term_kind)i;
+			return true;
+		}
+	}
+	return false;
+}
+
 bool trace_search_add(struct trace_search *s, struct bytes term)
 {
 	const struct bytes kind = bytes_cut(&term, ' '), value = bytes_cut(&term, ' ');
-	struct trace_term read = { .kind = bytes_equal_str(kind, "name")   ? TERM_NAME
-		                           : bytes_equal_str(kind, "user") ? TERM_USER
-		                           : bytes_equal_str(kind, "from") ? TERM_FROM
-		                                                           : TERM_MAILBOX },
-			  *t;
-	const bool ok = bytes_equal_str(kind, "message")
-	                        ? bytes_to_u64(term, UINT32_MAX, &read.uid)
-	                        : term.n == 0 && (read.kind != TERM_MAILBOX || bytes_equal_str(kind, "mailbox"));
+	struct trace_term read = { .kind = TERM_MAILBOX }, *t;
+	const bool ok = bytes_equal_str(kind, "message") ? bytes_to_u64(term, UINT32_MAX, &read.uid)
+	                                                 : term.n == 0 && read_term_kind(kind, &read.kind);
 
 	if (!ok || value.n == 0 || s->count == TRACE_TERMS_MAX)
 		return false;
+	s->wants_refusals |= read.kind == TERM_USER;
+	s->wants_recording |= read.kind == TERM_RECORDING;
 	t = arena_alloc(&s->arena, sizeof(*t));
 	*t = read;
 	t->next = map_put(&s->terms, value, t);
@@ -75,7 +92,7 @@ static bool line_matches(const struct trace_search *s, const struct trace_line *
 		if (field_matches(s, l, fields[i].field, fields[i].kind))
 			return true;
 	}
-	return l->kind == TRACE_GAP;
+	return l->kind == TRACE_GAP || field_matches(s, l, TRACE_ACCOUNT, TERM_RECORDING);
 }
 
 static void search_line(void *arg, struct bytes text)
@@ -99,9 +116,50 @@ static void search_line(void *arg, struct bytes text)
 	buffer_add_str(&s->found, "\r\n");
 }
 
+static bool search_trace_record(struct trace_search *s, const char *dir, enum trace_record record, struct fault *why)
+{
+	char *path = trace_files_directory(dir, record);
+	const bool ok = trace_files_read(path, search_line, s, why);
+
+	free(path);
+	return ok;
+}
+
+static struct bytes last_found_lines(struct bytes lines, size_t count)
+{
+	struct bytes older = lines;
+
+	for (size_t i = 0; i <= count; i++) {
+		const size_t end = bytes_rfind(older, '\n');
+
+		if (end >= older.n)
+			return lines;
+		older.n = end;
+	}
+	return bytes_from(lines, older.n + 1);
+}
+
+/* The search for refusals borrows the terms, and changes nothing that was found about mail. */
+static bool add_found_refusals(struct trace_search *s, const char *dir, struct fault *why)
+{
+	struct trace_search refusals = *s;
+	bool ok;
+
+	refusals.found = (struct buffer){ 0 };
+	ok = search_trace_record(&refusals, dir, TRACE_OF_REFUSALS, why);
+	buffer_add(&s->found, last_found_lines(buffer_bytes(&refusals.found), MAX_FOUND_REFUSALS));
+	s->oldest_us = refusals.oldest_us;
+	buffer_fini(&refusals.found);
+	return ok;
+}
+
 bool trace_search_run(struct trace_search *s, const char *dir, struct fault *why)
 {
-	return trace_files_read(dir, search_line, s, why);
+	if (s->wants_recording)
+		return search_trace_record(s, dir, TRACE_OF_RECORDINGS, why);
+	if (!search_trace_record(s, dir, TRACE_OF_MAIL, why))
+		return false;
+	return !s->wants_refusals || add_found_refusals(s, dir, why);
 }
 
 void trace_search_fini(struct trace_search *s)

@@ -14,7 +14,8 @@ struct trace_search {
 	struct arena arena;
 	struct map terms; /* by their escaped value */
 	size_t count;
-	struct bytes first[TRACE_FEW_TERMS]; /* of those values */
+	struct bytes first[TRACE_FEW_TERMS];  /* of those values */
+	bool wants_refusals, wants_recording; /* a term is of a user; of a recording */
 
 	/* answered: */
 	struct buffer found; /* lines with their ends; gaps are always among them */
@@ -22,10 +23,10 @@ struct trace_search {
 	uint64_t oldest_us;  /* of the record; 0: it is empty */
 };
 
-/* TERM is "name VALUE", "user NAME", "from ADDRESS", "mailbox NAME" or "message NAME UID". False: it is not, or there
- * are TRACE_TERMS_MAX. */
+/* TERM is "name VALUE", "user NAME", "from ADDRESS", "mailbox NAME", "message NAME UID" or "recording ACCOUNT". False:
+ * it is not, or there are TRACE_TERMS_MAX. */
 bool trace_search_add(struct trace_search *s, struct bytes term);
-/* Read all of the record in DIR. Blocks. */
+/* Read the daemon's trace in DIR; with a term of a recording, only its recordings. Blocks. */
 bool trace_search_run(struct trace_search *s, const char *dir, struct fault *why);
 /* Leaves it zeroed. */
 void trace_search_fini(struct trace_search *s);

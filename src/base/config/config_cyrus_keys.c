@@ -106,7 +106,7 @@ const struct cyrus_group cyrus_groups[] = {
 	  "new mail is stored in partition-NAME: set archive_url to move old mail to a bucket, and remove this line",
 	  "object_storage_enabled" },
 	{ CYRUS_REFUSED, "Roost has no such switch: remove this line if your clients can do without",
-	  "autoexpunge suppress_capabilities specialuse_extra specialuse_nochildren mailbox_default_options "
+	  "autoexpunge specialuse_extra specialuse_nochildren mailbox_default_options "
 	  "popuseimapflags plaintextloginalert quota_use_conversations annotation_enable_legacy_commands "
 	  "auth_userexists" },
 	{ CYRUS_DOUBTFUL,

@@ -44,6 +44,8 @@
 	  "Most members of one list, or ranges of one sequence set" },
 	{ "imap_max_depth", "BF", CONFIG_NUMBER, "50", 4, 1000, NULL, KEY_RELOAD,
 	  "Deepest nesting of parentheses and search keys; OR and NOT may be 2,000 deep beside that" },
+	{ "suppress_capabilities", "F", CONFIG_WORDS, NULL, 0, 0, NULL, KEY_RELOAD,
+	  "IMAP extensions that frontends [hide from clients](clients.md#hidden-extensions), such as UTF8=ACCEPT" },
 	{ "imap_max_keywords", "B", CONFIG_NUMBER, "1024", 1, 4000, NULL, KEY_RESTART,
 	  "Most different keywords in use in one mailbox; at most 64 below format level 7" },
 	{ "annotation_max_value", "B", CONFIG_NUMBER, "16K", 1024, 1u << 20, "B", KEY_RELOAD,

@@ -19,6 +19,8 @@
 #include "fe_imap_auth.h"
 #include "fe_imap_command.h"
 #include "fe_imap_output.h"
+#include "fe_imap_program.h"
+#include "fe_imap_trace.h"
 #include "frontend_private.h"
 #include "imap_input.h"
 #include "imap_response.h"
@@ -61,8 +63,8 @@ struct fe_imap {
 
 	/* Who it is. */
 	struct fe_auth auth;
-	char *user;   /* authenticated; NULL: nobody is */
-	char *client; /* its name in the ID command; owned; may be NULL */
+	char *user; /* authenticated; NULL: nobody is */
+	struct fe_program program;
 	bool is_admin;
 	bool wants_inbox; /* logged in, and nothing done yet: fe_imap_autocreate.c */
 	struct names names;
@@ -81,6 +83,7 @@ struct fe_imap {
 	struct fe_selected selected;
 
 	struct fe_output output;
+	struct fe_trace trace;
 	struct fe_command cmd;
 	struct timed_request request; /* its step at a server */
 	struct fe_ahead *ahead;       /* the queue behind it; owned; NULL: it is empty */

@@ -191,6 +191,7 @@ void fe_ahead_give_up(struct fe_imap *s)
 	while (s->ahead != NULL) {
 		struct queued_append *q = shift_queued(s);
 
+		fe_trace_answer(s, q->cmd.text, "NO", FE_OUTCOME_UNKNOWN);
 		fe_imap_answer(s, q->cmd.c.tag, "NO", FE_OUTCOME_UNKNOWN);
 		free_queued(q);
 	}

@@ -47,15 +47,30 @@ enum fe_step fe_cmd_getjmapaccess(struct fe_imap *s)
 	return fe_imap_reply(s, "OK", "done");
 }
 
+static void add_extensions(struct fe_imap *s, struct buffer *out)
+{
+	const struct frontend *fe = fe_imap_frontend(s);
+	struct buffer all = { 0 };
+
+	s->auth.told_version = capabilities_write(fe->capabilities, s->user != NULL, &all);
+	if (s->user != NULL && capabilities_have_imapsieve(fe->capabilities))
+		managesieve_add_imap_capability(&all, fe->config, s->conn);
+	add_jmap_capability(s, &all);
+	if (s->user != NULL)
+		buffer_add_str(&all, " XLIST"); /* Outlook 2013 and 2016 find the special folders only with it */
+	for (struct bytes rest = buffer_bytes(&all), word; words_next(&rest, &word);) {
+		if (fe_program_hides(s, word))
+			continue;
+		buffer_add_u8(out, ' ');
+		buffer_add(out, word);
+	}
+	buffer_fini(&all);
+}
+
 void fe_auth_write_capability(struct fe_imap *s, struct buffer *out)
 {
 	buffer_add_str(out, "CAPABILITY IMAP4rev1");
-	s->auth.told_version = capabilities_write(fe_imap_frontend(s)->capabilities, s->user != NULL, out);
-	if (s->user != NULL && capabilities_have_imapsieve(fe_imap_frontend(s)->capabilities))
-		managesieve_add_imap_capability(out, fe_imap_frontend(s)->config, s->conn);
-	add_jmap_capability(s, out);
-	if (s->user != NULL && imap_is_like_cyrus(fe_imap_frontend(s)->config, s->features))
-		buffer_add_str(out, " XLIST");
+	add_extensions(s, out);
 	if (s->user == NULL) {
 		struct buffer words = { 0 };
 		struct bytes rest, word;
@@ -133,6 +148,8 @@ static void logged_in(struct fe_imap *s, struct bytes tag, struct bytes user)
 	conn_set_timeout(s->conn, config_number(fe->config, "imap_idle_timeout_s") * 1000);
 	s->wants_inbox = fe_autocreate_is_due(s);
 	log_event(LOG_DEBUG, "frontend.imap.login", LOG_U64("conn", s->id), LOG_STR("user", s->user));
+	s->trace = (struct fe_trace){ 0 };
+	fe_trace_note(s, "(login)", "OK");
 	buffer_add(&out, tag);
 	buffer_add_str(&out, " OK [");
 	fe_auth_write_capability(s, &out);

@@ -18,6 +18,7 @@
 enum fe_step fe_imap_reply(struct fe_imap *s, const char *status, const char *text)
 {
 	admin_audit_answer(&s->cmd.arena, s->cmd.audit, strcmp(status, "OK") == 0, bytes_of(text));
+	fe_trace_answer(s, s->cmd.text, status, text);
 	fe_imap_answer(s, s->cmd.c.tag, status, text);
 	return FE_DONE;
 }
@@ -63,7 +64,8 @@ void fe_imap_end(struct fe_imap *s, const char *status, const char *text)
 void fe_imap_begin(struct fe_imap *s, uint64_t patience_ms)
 {
 	s->cmd.number = ++s->commands;
-	s->cmd.deadline_ms = loop_now_ms(s->base.shard->loop) + patience_ms;
+	s->cmd.began_ms = loop_now_ms(s->base.shard->loop);
+	s->cmd.deadline_ms = s->cmd.began_ms + patience_ms;
 }
 
 void fe_imap_begin_audit(struct fe_imap *s, struct fe_command *cmd)
@@ -180,8 +182,9 @@ enum fe_step fe_imap_refresh_then(struct fe_imap *s, fe_handler *handler)
 	return FE_WAITS;
 }
 
-void fe_imap_bad(struct fe_imap *s, struct bytes tag, const char *text)
+void fe_imap_bad(struct fe_imap *s, struct bytes command, struct bytes tag, const char *text)
 {
+	fe_trace_answer(s, command, "BAD", text);
 	fe_imap_answer(s, tag, "BAD", text);
 	if (++s->failures >= FAILURES_MAX)
 		fe_imap_bye(s, "too many errors");
@@ -199,6 +202,20 @@ static const char *wrong_state(const struct fe_imap *s)
 	return (s->cmd.c.row->states & IMAP_ST_NOT_AUTHED) != 0 ? "logged in already" : "select a mailbox first";
 }
 
+/* Backends of earlier releases, and Cyrus, need the charset. */
+static void insert_charset(struct fe_imap *s)
+{
+	const struct bytes raw = buffer_bytes(&s->cmd.raw);
+	const size_t position = (size_t)(s->cmd.c.missing_charset - raw.p);
+	struct buffer command = { 0 };
+
+	buffer_add(&command, bytes_sub(raw, 0, position));
+	buffer_add_str(&command, "UTF-8 ");
+	buffer_add(&command, bytes_from(raw, position));
+	fe_imap_replace_raw(s, &command);
+	s->cmd.c.missing_charset = NULL;
+}
+
 static enum fe_step dispatch(struct fe_imap *s)
 {
 	fe_handler *handler = fe_imap_handler(s->cmd.c.verb);
@@ -206,6 +223,10 @@ static enum fe_step dispatch(struct fe_imap *s)
 
 	if ((s->features & IMAP_F_UIDONLY) != 0 && imap_command_uses_numbers(&s->cmd.c))
 		return fe_imap_reply(s, "BAD", "[UIDREQUIRED] " IMAP_UIDREQUIRED);
+	if (imap_command_needs_charset(&s->cmd.c, s->features))
+		return fe_imap_reply(s, "BAD", IMAP_NEEDS_CHARSET);
+	if (s->cmd.c.missing_charset != NULL)
+		insert_charset(s);
 	if ((enables & ~s->features) != 0) {
 		s->features |= enables;
 		/* That server learns it from the command. Other servers' ENABLE may tell of expunges, which shift its
@@ -238,6 +259,7 @@ bool fe_imap_parse(const struct fe_imap *s, struct bytes bytes, struct fe_comman
 {
 	/* The command outlives the input buffer: its bytes are copied first, then parsed where they stay. */
 	imap_framer_add_non_sync(&cmd->raw, bytes);
+	cmd->text = buffer_bytes(&cmd->raw);
 	return parse_raw(s, cmd, why);
 }
 
@@ -265,7 +287,7 @@ static void run_client_command(struct fe_imap *s, struct bytes bytes, struct sus
 	refusal = fe_imap_parse(s, bytes, &s->cmd, &why) ? wrong_state(s) : why.what;
 	conn_consume(s->conn, bytes.n);
 	if (refusal != NULL) {
-		fe_imap_bad(s, s->cmd.c.tag, refusal);
+		fe_imap_bad(s, s->cmd.text, s->cmd.c.tag, refusal);
 		fe_imap_done(s);
 		return;
 	}
@@ -286,6 +308,7 @@ void fe_imap_command(struct fe_imap *s, struct bytes bytes)
 
 	if (suspect_is_left_out(suspect.key)) {
 		fe_imap_leave_for(s, bytes);
+		fe_trace_answer(s, bytes, "NO", "[SERVERBUG] this command " SUSPECT_REFUSAL);
 		conn_write(s->conn, imap_suspect_tag(bytes));
 		conn_write(s->conn, BYTES_LIT(" NO [SERVERBUG] this command " SUSPECT_REFUSAL "\r\n"));
 		conn_consume(s->conn, bytes.n);

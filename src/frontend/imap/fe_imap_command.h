@@ -33,8 +33,9 @@ struct fe_command {
 	uint64_t number; /* its place in the session, from 1 on: what waits for something knows the command by it */
 	struct imap_command c;
 	struct buffer raw;  /* its bytes, with literals that need no "+" */
+	struct bytes text;  /* RAW before any rewriting; empty if the command is not the client's */
 	struct arena arena; /* lives as long as the command */
-	uint64_t deadline_ms;
+	uint64_t began_ms, deadline_ms;
 	fe_handler *handler;
 	struct audit_event *audit; /* in the arena; NULL for most commands */
 	bool has_synced;           /* the mailbox list was brought up to date for it */
@@ -111,8 +112,8 @@ enum fe_step fe_imap_choose_for(struct fe_imap *s, struct bytes internal, const 
  * separates them, the command's handler is run again. */
 void fe_imap_choose_with(struct fe_imap *s, struct bytes *names, size_t count);
 
-/* Tell the client that its command could not be read, or BYE where that happens too often. */
-void fe_imap_bad(struct fe_imap *s, struct bytes tag, const char *text);
+/* Tell the client that its COMMAND could not be read, or BYE where that happens too often. */
+void fe_imap_bad(struct fe_imap *s, struct bytes command, struct bytes tag, const char *text);
 /* The command at hand has its answer: forget it, and read the next one. */
 void fe_imap_done(struct fe_imap *s);
 /* Give CMD, which is about to run, its event for the audit log if it needs one. */

@@ -1,15 +1,10 @@
 /* fe_imap_dispatch.c - the table that says which server a command goes to, and the commands that the frontend answers
  * in a line or two. Where a command is legal stands in the grammar's table (imap_command.c). */
-#include <stdlib.h>
-
 #include "fe_imap.h"
 #include "fe_imap_command.h"
 #include "login_limits.h"
 #include "trusted_proxies.h"
-#include "utf8.h"
 #include "version.h"
-
-#define MAX_CLIENT_NAME 64 /* bytes */
 
 static enum fe_step cmd_starttls(struct fe_imap *s)
 {
@@ -61,13 +56,7 @@ static enum fe_step cmd_id(struct fe_imap *s)
 	const struct bytes *words = s->cmd.c.words;
 
 	for (size_t i = 0; i + 1 < s->cmd.c.word_count; i += 2) {
-		const struct bytes name = bytes_sub(words[i + 1], 0, MAX_CLIENT_NAME);
-
-		if (bytes_equal_nocase_str(words[i], "name") && name.n > 0 && bytes_is_ascii(name) &&
-		    utf8_is_printable(name)) {
-			free(s->client);
-			s->client = bytes_to_str(name);
-		}
+		fe_program_note(s, words[i], words[i + 1]);
 		if (bytes_equal_nocase_str(words[i], "x-originating-ip"))
 			follow_webmail(s, words[i + 1]);
 	}

@@ -8,8 +8,12 @@ static unsigned features_of(const struct fe_imap *s)
 {
 	unsigned features = 0;
 
-	for (size_t i = 0; i < s->cmd.c.word_count; i++)
-		features |= imap_feature_of(s->cmd.c.words[i]);
+	for (size_t i = 0; i < s->cmd.c.word_count; i++) {
+		const unsigned named = imap_feature_of(s->cmd.c.words[i]);
+
+		if ((named & ~features) != 0 && !fe_program_hides(s, s->cmd.c.words[i]))
+			features |= named;
+	}
 	if (!s->is_admin || s->selected.link != NULL)
 		features &= ~(unsigned)IMAP_F_OWNER_SEEN;
 	return features &

@@ -135,6 +135,7 @@ static void finish(struct fe_imap *s, struct imap_link *l, struct bytes segment,
 		fe_imap_bye(s, "[UNAVAILABLE] a message went while it was sent: please connect again");
 		return;
 	}
+	fe_trace_response(s, s->cmd.text, r);
 	fe_selected_answered(s, l, r);
 	admin_audit_answer(&s->cmd.arena, s->cmd.audit, is_ok, r->rest);
 	buffer_add(&s->cmd.final, segment);

@@ -83,6 +83,7 @@ void fe_imap_bye(struct fe_imap *s, const char *text)
 {
 	if (s->is_dead)
 		return;
+	fe_trace_note(s, "(disconnected)", text);
 	s->is_leaving = true;
 	fe_imap_say(s, "* BYE %s", text);
 	conn_close(s->conn);

@@ -34,7 +34,7 @@ static void describe(const struct fe_session *base, struct fe_session_facts *f_r
 	*f_r = (struct fe_session_facts){ .protocol = "imap",
 		                          .user = s->user,
 		                          .conn = s->conn,
-		                          .client = s->client,
+		                          .client = s->program.name,
 		                          .server = s->selected.server,
 		                          .mailbox = buffer_bytes(&s->selected.name) };
 }
@@ -59,10 +59,12 @@ static void on_refusal(struct imap_input *i, const struct imap_refusal *r)
 
 	fe_imap_leave_for(s, conn_input(i->conn));
 	/* What is only too large is no error of the client's program. */
-	if (r->found == FRAME_REFUSED)
-		fe_imap_bad(s, r->tag, r->text);
-	else
-		fe_imap_answer(s, r->tag, r->status, r->text);
+	if (r->found == FRAME_REFUSED) {
+		fe_imap_bad(s, conn_input(i->conn), r->tag, r->text);
+		return;
+	}
+	fe_trace_answer(s, conn_input(i->conn), r->status, r->text);
+	fe_imap_answer(s, r->tag, r->status, r->text);
 }
 
 static void write_to_client(struct imap_input *i, struct bytes b)
@@ -79,17 +81,10 @@ static const struct imap_input_class input_class = {
 	.command = on_command, .refuse = on_refusal, .write = write_to_client, .bye = end_session
 };
 
-/* No server waits for its DONE: none was asked, or it is lost. */
-static void end_idle_here(struct fe_imap *s)
-{
-	fe_imap_answer(s, s->cmd.c.tag, "OK", "done");
-	fe_imap_done(s);
-}
-
 static void end_idle(struct fe_imap *s, struct bytes line)
 {
 	if (!bytes_equal_nocase_str(line, "DONE")) {
-		fe_imap_bad(s, s->cmd.c.tag, "DONE was expected");
+		fe_imap_bad(s, s->cmd.text, s->cmd.c.tag, "DONE was expected");
 		if (s->cmd.is_idling_here)
 			fe_imap_done(s);
 		else
@@ -98,7 +93,7 @@ static void end_idle(struct fe_imap *s, struct bytes line)
 		s->cmd.is_idling = false;
 		conn_write(s->cmd.link->base.conn, BYTES_LIT("DONE\r\n"));
 	} else {
-		end_idle_here(s);
+		fe_imap_end(s, "OK", "done"); /* no server waits for its DONE: none was asked, or it is lost */
 	}
 }
 
@@ -232,7 +227,7 @@ void fe_imap_free(struct fe_imap *s)
 	buffer_fini(&s->output.held);
 	fe_selected_forget(s);
 	free(s->user);
-	free(s->client);
+	free(s->program.name);
 	free(s);
 }
 
@@ -276,4 +271,6 @@ const struct fe_part fe_imap_part = {
 	.processes = FE_IN_FRONTEND,
 	FE_SERVICES({ .key = "imap_listen", .accept = fe_imap_accept, IMAP_SERVICE },
 	            { .key = "imaps_listen", .is_tls = true, .accept = fe_imap_accept, IMAP_SERVICE }),
+	FE_CHECKS(fe_program_check_config),
+	.close = fe_trace_close,
 };

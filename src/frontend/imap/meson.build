@@ -14,11 +14,13 @@ layer_sources += files(
   'fe_imap_once.c',
   'fe_imap_outcome.c',
   'fe_imap_output.c',
+  'fe_imap_program.c',
   'fe_imap_resume.c',
   'fe_imap_route.c',
   'fe_imap_selected.c',
   'fe_imap_session.c',
   'fe_imap_sessions.c',
+  'fe_imap_trace.c',
   'fe_imap_watch.c',
 )
 layer_dirs = ['operations']

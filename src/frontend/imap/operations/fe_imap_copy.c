@@ -412,6 +412,7 @@ static void appended(struct fe_imap *s, const struct imap_response *r)
 		begin_removal(s);
 	} else {
 		write_copyuid(s, s->cmd.c.tag, "done");
+		fe_trace_answer(s, s->cmd.text, "OK", "done");
 		admin_audit_answer(&s->cmd.arena, s->cmd.audit, true, BYTES_NONE);
 		fe_imap_done(s);
 	}

@@ -139,7 +139,7 @@ def test_all_that_the_backends_have():
     murder = start_cluster(OPEN_BACKENDS)  # a frontend's login would be offered more than a user's
     greeting, inside = offered(murder)
     own = {x for x in offered(murder, murder.first.imap)[1] if not x.startswith("MUPDATE=")}
-    assert inside == own
+    assert inside == own | {"XLIST"}
     assert "IMAP4rev2" in greeting and {x for x in greeting if not x.startswith(("AUTH=", "STARTTLS"))} <= inside
     murder.stop()
 

@@ -37,7 +37,8 @@ extern const struct cli_command
 	roost_user_disable, roost_user_enable, roost_user_app_password, roost_user_import_logins,
 	roost_user_show, roost_user_rename, roost_user_delete, roost_user_move, roost_user_jobs, roost_user_adopt,
 	roost_user_gather,
-	roost_user_compare, roost_session, roost_session_list, roost_session_end, roost_sieve, roost_sieve_check,
+	roost_user_compare, roost_session, roost_session_list, roost_session_end,
+	roost_session_record, roost_session_recording, roost_sieve, roost_sieve_check,
 	roost_sieve_run, roost_sieve_list, roost_sieve_failing, roost_sieve_audit;
 extern const struct cli_command roost_sieve_put, roost_sieve_activate, roost_sieve_deactivate, roost_sieve_delete;
 extern const struct cli_command roost_user_search;
@@ -60,6 +61,7 @@ static const struct cli_command *const user_commands[] = {
 	&roost_user_gather, &roost_user_missing, &roost_user_recreate,
 	&roost_user_lookup, &roost_user_rebind,
 	&roost_user_adopt, &roost_user_compare, &roost_session, &roost_session_list, &roost_session_end,
+	&roost_session_record, &roost_session_recording,
 	&roost_factor, &roost_factor_list, &roost_factor_remove, &roost_factor_require, &roost_sieve,
 	&roost_sieve_check, &roost_sieve_run, &roost_sieve_list, &roost_sieve_put, &roost_sieve_activate,
 	&roost_sieve_deactivate, &roost_sieve_delete, &roost_sieve_failing, &roost_sieve_audit, NULL

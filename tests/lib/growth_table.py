@@ -236,6 +236,9 @@ SECTIONS = [
     *map(rows, (SHARING, DOMAINS, ACCESS, REFUSED, SERVERS, HAND_OVERS)),
     # docs/reference/scale.md lists the rest.
     rows("<GET /trace?user=|roost trace --user >$ann", "it reads the trace record, which grows up to `trace_size`"),
+    rows("""roost session <record $ann|recording $ann|record $ann --stop>
+            PUT /users/$ann/recording {}
+            <GET|DELETE> /users/$ann/recording""", "it reads the frontends' recordings, which grow up to an eighth of `trace_size`"),
     rows("GET /users/$ann/refused-logins", "it reads two lists of the audit log, which grow up to 10,000 entries"),
     rows("roost <user list|user search|alias list|group list|folder list|quota list|mailbox list|undelete --users --list|mupdate export -C $mupdate>", "it prints the complete site"),
     rows("GET /users?limit=$page&q=user", "`total` counts all matches"),

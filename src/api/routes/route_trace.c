@@ -1,8 +1,11 @@
-/* route_trace.c - the route that finds out what has happened to a message. The record names users only by the names
- * that they had, and a message can cross domains, so only the cluster's administrators may search it. */
+/* route_trace.c - the routes that find out what has happened to a message, or to a user's commands. The record names
+ * users only by the names that they had, and a message can cross domains, so only the cluster's administrators may
+ * search it. A recording of commands belongs to one account, so the administrators of its domain may have it too. */
 #include <string.h>
 
 #include "cluster_common.h"
+#include "recording.h"
+#include "user_checks.h"
 
 #define MAX_EVENTS 1000
 
@@ -65,7 +68,24 @@ static json_t *trace(struct api_call *call)
 	return result;
 }
 
+static json_t *get_recording(struct api_call *call)
+{
+	json_t *recording = result_or_partial(call, api_run_route(call), "hosts"), *result;
+
+	if (recording == NULL)
+		return NULL;
+	result = json_pack("{s:O, s:o, s:o, s:b}", "until", json_object_get(recording, "until"), "events",
+	                   newest_items(recording, "events"), "hosts", newest_items(recording, "hosts"), "complete",
+	                   is_complete(recording));
+	json_decref(recording);
+	if (call->caller.domain != NULL)
+		(void)json_object_del(result, "hosts");
+	return result;
+}
+
 /* clang-format off */
+#define TRACE_HOSTS_TYPE "[{name:string state:'answered'|'failed'|'too_old' reason?:string since?:time}]"
+
 const struct api_route trace_routes[] = {
 	{ "GET", "/trace", "traceMail", "Show what has happened to a message, a mailbox or a user's mail",
 	  .description = "The result has the newest 1,000 events, the oldest first. `complete` is false if a host did "
@@ -74,14 +94,35 @@ const struct api_route trace_routes[] = {
 	  .inputs = API_INPUTS(
 		{ .name = "id", .help = "A Message-ID, the MTA's queue id, or a delivery id.", .as = API_OPERAND },
 		{ .name = "mailbox", .help = "The name of a mailbox, such as `user/fred/Work`.", .as = "--mailbox" },
-		{ .name = "user", .help = "A user who has received, sent or changed mail.", .as = "--user" },
+		{ .name = "user", .help = "A user who has received, sent or changed mail, or whose commands were refused.", .as = "--user" },
 		{ .name = "from", .help = "The envelope sender. It can be combined with `user`.", .as = "--from" }),
 	  .result = "{events:[{time:time host:string event:string text:string message_id?:string queue_id?:string "
 	            "delivery_id?:string from?:string to?:string user?:string mailbox?:string uid?:integer "
-	            "bytes?:integer server?:string reason?:string}] last_seen:[{mailbox:string uid:integer}] "
-	            "hosts:[{name:string state:'answered'|'failed'|'too_old' reason?:string since?:time}] "
-	            "complete:boolean}",
+	            "bytes?:integer server?:string reason?:string program?:string command?:string}] "
+	            "last_seen:[{mailbox:string uid:integer}] hosts:" TRACE_HOSTS_TYPE " complete:boolean}",
 	  .command = "trace", .handle = trace },
+	{ "PUT", "/users/{user}/recording", "startRecording", "Record a user's IMAP commands for a limited time",
+	  .description = "Passwords, messages and search texts are left out.",
+	  .scope = "trace", .role = API_DOMAIN_ADMIN,
+	  .inputs = API_INPUTS(
+		INPUT_USER(user_of_content),
+		{ .name = "minutes", .type = "integer", .help = "The duration; the default is 60.", .as = "--minutes",
+		  .max = RECORDING_MAX_MINUTES }),
+	  .result = "{until:time}",
+	  .command = "session record" },
+	{ "DELETE", "/users/{user}/recording", "stopRecording", "Stop recording a user's IMAP commands",
+	  .scope = "trace", .role = API_DOMAIN_ADMIN,
+	  .inputs = API_INPUTS(INPUT_USER(user_of_content)),
+	  .command = "session record --stop" },
+	{ "GET", "/users/{user}/recording", "getRecording", "Show a user's recorded IMAP commands",
+	  .description = "The result has the newest 1,000 events, the oldest first. `until` is null unless commands are "
+	                 "being recorded. Only the cluster's administrators get `hosts`.",
+	  .scope = "trace", .role = API_DOMAIN_ADMIN,
+	  .inputs = API_INPUTS(INPUT_USER(user_of_content)),
+	  .result = "{until:time|null events:[{time:time host:string event:string text:string client:string "
+	            "program?:string mailbox?:string command?:string reason?:string}] hosts?:" TRACE_HOSTS_TYPE " "
+	            "complete:boolean}",
+	  .command = "session recording", .handle = get_recording },
 	{ 0 },
 };
 /* clang-format on */

@@ -27,7 +27,8 @@ static const struct table_column session_columns[] = {
 	{ .key = "since", .heading = "SINCE", .width = -20 },
 	{ .key = "frontend", .heading = "FRONTEND", .width = -10 },
 	{ .key = "server", .heading = "SERVER", .width = -10 },
-	{ .key = "mailbox", .heading = "MAILBOX" },
+	{ .key = "mailbox", .heading = "MAILBOX", .width = -24 },
+	{ .heading = "PROGRAM" },
 	{ .key = "client" },
 	{ 0 },
 };
@@ -41,7 +42,7 @@ struct session_list {
 static void print_session(void *arg, const struct imap_value *word)
 {
 	struct session_list *l = arg;
-	const struct imap_value *client = imap_value_after(word, 7);
+	const struct bytes program = imap_value_text(imap_value_after(word, 7));
 	struct bytes field[6];
 	uint64_t began;
 	char text[UTC_TEXT] = "?";
@@ -51,8 +52,8 @@ static void print_session(void *arg, const struct imap_value *word)
 	if (bytes_to_u64(field[3], INT64_MAX, &began))
 		utc_text((int64_t)began, UTC_READABLE, text);
 	PRINTER_ROW(l->out, cell_text(field[1]), cell_text(field[0]), cell_text(field[2]), cell_str(text),
-	            cell_str(l->frontend), cell_text(field[4]), cell_text(field[5]),
-	            client != NULL ? cell_text(client->text) : cell_str(NULL));
+	            cell_str(l->frontend), cell_text(field[4]), cell_text(field[5]), cell_text(program),
+	            cell_optional(program));
 }
 
 /* Nothing is known of a frontend whose address now leads to another. */
@@ -165,7 +166,7 @@ static int run_session_end(const struct args *a)
 /* clang-format off */
 const struct cli_command roost_session = {
 	.name = "session",
-	.summary = "List or end the sessions of mail clients",
+	.summary = "List, end or record the sessions of mail clients",
 	.description = "Works on the sessions at all frontends.",
 	.example = "roost session list\n"
 	           "roost session end fred",
@@ -176,7 +177,8 @@ const struct cli_command roost_session_list = {
 	.name = "session list",
 	.summary = "List the connected mail clients",
 	.operands = "[USER]",
-	.description = "Lists the sessions at all frontends, or only those of USER.",
+	.description = "Lists the sessions at all frontends, or only those of USER. PROGRAM is the name that an "
+	               "IMAP client has given itself.",
 	.example = "roost session list fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,

@@ -7,8 +7,6 @@
 #include "story.h"
 #include "trace_header.h"
 
-#define EXIT_TRACE_INCOMPLETE 3
-
 /* NAME is as the log has it, or as an administrator's IMAP client does. */
 static void begin_with_mailbox(struct story *s, struct bytes name)
 {
@@ -40,15 +38,6 @@ static void begin_with_id(struct story *s, struct bytes id)
 		story_add_name(s, bytes_from(id, 3));
 }
 
-static int status_of_story(const struct story *s)
-{
-	for (size_t i = 0; i < s->host_count; i++) {
-		if (s->hosts[i].state != HOST_ANSWERED)
-			return EXIT_TRACE_INCOMPLETE;
-	}
-	return s->event_count == 0;
-}
-
 static int tell_story(struct story *s, bool is_json)
 {
 	struct buffer out = { 0 };
@@ -57,17 +46,12 @@ static int tell_story(struct story *s, bool is_json)
 
 	if (!cluster_read(s->config, &c, &why))
 		return command_failed(&why);
-	s->host_count = c.front_count + c.member_count;
-	s->hosts = arena_array(&s->arena, s->host_count, sizeof(*s->hosts));
-	for (size_t i = 0; i < s->host_count; i++)
-		s->hosts[i].node = i < c.front_count ? &c.fronts[i] : &c.members[i - c.front_count];
-	story_follow(s);
-	story_hang_up(s);
+	story_collect(s, &c);
 	(is_json ? story_write_json : story_write_text)(s, &out);
 	(void)fwrite(out.p, 1, out.n, stdout);
 	buffer_fini(&out);
 	cluster_fini(&c);
-	return status_of_story(s);
+	return story_has_all_hosts(s) ? s->event_count == 0 : EXIT_TRACE_INCOMPLETE;
 }
 
 static bool check_trace(const struct args *a, struct fault *why)
@@ -94,10 +78,7 @@ static int run_trace(const struct args *a)
 		(void)fault_set(&why, FAULT_CLIENT, "%s is not valid", a->count == 1 ? "ID" : "the mailbox name");
 		status = command_usage_error(a->command, &why);
 	}
-	buffer_fini(&s.terms);
-	map_fini(&s.names);
-	map_fini(&s.lines);
-	arena_fini(&s.arena);
+	story_fini(&s);
 	return status;
 }
 
@@ -119,7 +100,8 @@ const struct cli_command roost_trace = {
 		{ .name = "--mailbox", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "Show the history of this mailbox name instead of a message." },
 		{ .name = "--user", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
-		  .help = "List the mail that this user has received or sent, and the changes that they have made." },
+		  .help = "List the mail that this user has received or sent, the changes that they have made, and their "
+		          "IMAP commands that were refused." },
 		{ .name = "--from", .value = "ADDRESS", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "List the mail from this envelope sender." },
 		OPTION_JSON,

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'cmd_recording.c',
   'cmd_trace.c',
   'story_follow.c',
   'story_hosts.c',

@@ -8,6 +8,8 @@
 #include "map.h"
 #include "trace_line.h"
 
+#define EXIT_TRACE_INCOMPLETE 3
+
 struct story_host {
 	const struct cluster_node *node;
 	enum { HOST_ANSWERED, HOST_FAILED, HOST_TOO_OLD } state;
@@ -54,13 +56,18 @@ struct story {
 	size_t term_count;         /* of all rounds */
 	bool is_of_mailbox;        /* or of a user or sender: the events are listed, and no message is followed */
 	struct bytes user, sender; /* if they are not empty, only events with these values are wanted */
+	bool is_of_recording;      /* only the frontends are asked */
 	bool is_cut;               /* not everything was followed */
 };
 
-/* story_hosts.c. Send the terms to all hosts at once, but for those that have failed, and add the events that are new.
+/* story_hosts.c. Ask the hosts of the cluster C, which is lent until story_fini(), and follow what they report. */
+void story_collect(struct story *s, const struct cluster *c);
+/* Whether all of them have answered. */
+bool story_has_all_hosts(const struct story *s);
+void story_fini(struct story *s);
+/* Send the terms to all hosts at once, but for those that have failed, and add the events that are new.
  */
 void story_ask(struct story *s);
-void story_hang_up(struct story *s);
 
 /* story_http.c and story_legacy.c. Each blocks, and returns false with h->why. A search sends the terms, appends the
  * lines that were found to h->answer, and sets the host's other results. */
@@ -73,6 +80,8 @@ void story_add_name(struct story *s, struct bytes name);
 void story_add_mailbox(struct story *s, struct bytes mailbox);
 /* The events of USER, or those of the envelope SENDER, or those of both. One may be empty. */
 void story_add_people(struct story *s, struct bytes user, struct bytes sender);
+/* The recorded commands of the account with this id. */
+void story_add_recording(struct story *s, struct bytes account);
 /* Ask until nothing new turns up. */
 void story_follow(struct story *s);
 
@@ -83,5 +92,8 @@ void story_join_mta_events(struct story *s);
 /* story_print.c */
 void story_write_text(const struct story *s, struct buffer *to);
 void story_write_json(const struct story *s, struct buffer *to);
+/* The JSON arrays that it has as `events` and `hosts`. */
+void story_write_json_events(const struct story *s, struct buffer *to);
+void story_write_json_hosts(const struct story *s, struct buffer *to);
 
 #endif

@@ -51,6 +51,12 @@ void story_add_people(struct story *s, struct bytes user, struct bytes sender)
 	                     0);
 }
 
+void story_add_recording(struct story *s, struct bytes account)
+{
+	s->is_of_mailbox = s->is_of_recording = true;
+	(void)add_story_term(s, "recording", account, 0);
+}
+
 /* The message is in L's mailbox, or with IS_OLD was in its source. */
 static void note_place(struct story *s, const struct trace_line *l, bool is_old, uint64_t uid)
 {

@@ -57,8 +57,30 @@ void story_ask(struct story *s)
 	buffer_clear(&s->terms);
 }
 
-void story_hang_up(struct story *s)
+void story_collect(struct story *s, const struct cluster *c)
 {
+	s->host_count = c->front_count + (s->is_of_recording ? 0 : c->member_count);
+	s->hosts = arena_array(&s->arena, s->host_count, sizeof(*s->hosts));
+	for (size_t i = 0; i < s->host_count; i++)
+		s->hosts[i].node = i < c->front_count ? &c->fronts[i] : &c->members[i - c->front_count];
+	story_follow(s);
 	for (size_t i = 0; i < s->host_count; i++)
 		client_stream_free(&s->hosts[i].stream);
+}
+
+bool story_has_all_hosts(const struct story *s)
+{
+	for (size_t i = 0; i < s->host_count; i++) {
+		if (s->hosts[i].state != HOST_ANSWERED)
+			return false;
+	}
+	return true;
+}
+
+void story_fini(struct story *s)
+{
+	buffer_fini(&s->terms);
+	map_fini(&s->names);
+	map_fini(&s->lines);
+	arena_fini(&s->arena);
 }

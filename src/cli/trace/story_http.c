@@ -25,6 +25,8 @@ bool story_search_http(struct story_host *h)
 	if (ok) {
 		h->is_cut = h->is_cut || bytes_equal_str(http_head_field(head, "Roost-Cut"), "yes");
 		buffer_add(&h->answer, buffer_bytes(&r.body));
+	} else if (r.status == 400 && h->story->is_of_recording) {
+		(void)fault_set(&h->why, FAULT_OPERATOR, "its version cannot record commands");
 	} else if (r.status == 400 && h->story->user.n + h->story->sender.n > 0) {
 		(void)fault_set(&h->why, FAULT_OPERATOR, "its version cannot search by user or sender");
 	} else {

@@ -38,6 +38,10 @@ static const char *const story_sentences[TRACE_KINDS] = {
 	[TRACE_DELETED] = "mailbox {mbox} deleted" BY_WHOM OF_MANY,
 	[TRACE_PURGED] = "the deleted mailbox {mbox} was removed permanently",
 	[TRACE_DEPARTED] = "mailbox {mbox} moved to another server or partition",
+	[TRACE_COMMAND_REFUSED] =
+		"refused a command of {user} at {client}[ ({program})][ in {mbox}]: {command} -> {why}",
+	[TRACE_COMMAND_RECORDED] = "{client}[ ({program})]: {command} -> {why}[, {dur} s]",
+	[TRACE_COMMANDS_OMITTED] = "{client}[ ({program})]: further commands are omitted, because {why}",
 	[TRACE_MTA_OPENED] = "Postfix began to receive {queue}" BY_WHOM,
 	[TRACE_MTA_NAMED] = "Postfix read the header of {queue}",
 	[TRACE_MTA_ACCEPTED] = "Postfix queued it as {queue}[, from {from}][, sent by {user}][ at {client}][ ({via})]"
@@ -307,22 +311,35 @@ static void json_story_host(const struct story_host *h, struct buffer *to)
 	buffer_add_u8(to, '}');
 }
 
-void story_write_json(const struct story *s, struct buffer *to)
+void story_write_json_events(const struct story *s, struct buffer *to)
 {
-	buffer_add_str(to, "{\"events\":[");
+	buffer_add_u8(to, '[');
 	for (size_t i = 0; i < s->event_count; i++) {
 		if (s->events[i].is_told)
 			json_story_event(&s->events[i], to);
 	}
-	buffer_add_str(to, "],\"last_seen\":[");
+	buffer_add_u8(to, ']');
+}
+
+void story_write_json_hosts(const struct story *s, struct buffer *to)
+{
+	buffer_add_u8(to, '[');
+	for (size_t i = 0; i < s->host_count; i++)
+		json_story_host(&s->hosts[i], to);
+	buffer_add_u8(to, ']');
+}
+
+void story_write_json(const struct story *s, struct buffer *to)
+{
+	buffer_add_str(to, "{\"events\":");
+	story_write_json_events(s, to);
+	buffer_add_str(to, ",\"last_seen\":[");
 	for (size_t i = 0; i < s->place_count; i++) {
 		if (holds_message(&s->places[i]))
 			json_story_place(&s->places[i], to);
 	}
-	buffer_add_str(to, "],\"hosts\":[");
-	for (size_t i = 0; i < s->host_count; i++)
-		json_story_host(&s->hosts[i], to);
-	buffer_add_u8(to, ']');
+	buffer_add_str(to, "],\"hosts\":");
+	story_write_json_hosts(s, to);
 	json_key_bool(to, "cut", s->is_cut);
 	buffer_add_str(to, "}\n");
 }

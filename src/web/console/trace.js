@@ -56,6 +56,6 @@ export function tracePage({ query }) {
 	if (given)
 		submit({ by: given, text: query[given] });
 	const fields = [select("Search by", "by", SEARCHES, { value: given }), field("Search for", "text", { value: query[given], required: true })];
-	return [heading("Find a message", { about: "See when a message arrived, where it was filed, who moved or deleted it, and what another server answered." }),
+	return [heading("Find a message", { about: "See when a message arrived, where it was filed, who moved or deleted it, and what another server answered. A search for a user also shows their refused IMAP commands." }),
 		card(null, {}, h("div.inline", form({ fields, action: "Search", submit }))), results];
 }

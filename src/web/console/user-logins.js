@@ -1,16 +1,20 @@
-// A user's open sessions, refused logins and application passwords.
+// A user's open sessions, recorded commands, refused logins and application passwords.
 
-import { get, path, remove } from "../shared/api.js";
+import { get, path, put, remove } from "../shared/api.js";
 import { h } from "../shared/dom.js";
-import { ago, count, day } from "../shared/format.js";
+import { select } from "../shared/form.js";
+import { ago, count, day, time } from "../shared/format.js";
 import { pagedList } from "../shared/list.js";
 import { loaded } from "../shared/load.js";
-import { button, card, empty, table } from "../shared/widgets.js";
+import { banner, button, card, empty, table } from "../shared/widgets.js";
 import { userFactorCard } from "./factors.js";
 import { change, rowButton } from "./parts.js";
 import { userTabs } from "./user-tabs.js";
 
 const PROTOCOLS = { api: "API", dav: "CalDAV and CardDAV", http: "HTTP", imap: "IMAP", jmap: "JMAP", pop3: "POP3", sieve: "ManageSieve", smtp: "SMTP" };
+
+const RECORDING_TIMES = [["15", "15 minutes"], ["60", "1 hour"], ["1440", "1 day"]];
+const SHOWN_COMMANDS = 100;
 
 const protocolName = protocol => PROTOCOLS[protocol] ?? protocol;
 
@@ -37,6 +41,39 @@ function sessionCard(user) {
 		after: list.reload,
 	});
 	return card("Sessions", { actions: button("Disconnect all", disconnect, { kind: "small" }) }, list);
+}
+
+function recordingCard(user) {
+	const route = path`/users/${user}/recording`;
+	const start = () => change({
+		title: `Record the commands of ${user}?`,
+		text: "Passwords, messages and search texts are left out. The audit log notes the recording.",
+		fields: [select("Duration", "minutes", RECORDING_TIMES, { value: "60" })],
+		action: "Record",
+		submit: ({ minutes }) => put(route, { minutes: Number(minutes) }),
+		done: "The recording has started.",
+		after: content.reload,
+	});
+	const stop = () => change({
+		title: "Stop the recording?",
+		text: "The commands that were recorded remain readable.",
+		action: "Stop",
+		submit: () => remove(route),
+		done: "The recording was stopped.",
+		after: content.reload,
+	});
+	const render = ({ until, events, complete }, reload) => [
+		until && banner("notice", h("p", "Commands are recorded until ", time(until), "."),
+			h("p", button("Refresh", reload, { kind: "small" }), " ", button("Stop", stop, { kind: "small" }))),
+		(!complete || events.length > SHOWN_COMMANDS) && h("p.hint", "Only the newest commands at the frontends that answered are shown."),
+		events.length === 0 ? empty("No command has been recorded.") : table([
+			{ title: "Time", kind: "tight", cell: event => time(event.time) },
+			{ title: "Client", cell: event => [event.client, event.program && h("p.hint", event.program)] },
+			{ title: "Command", kind: "long", cell: event => event.command ?? "Further commands are omitted" },
+			{ title: "Answer", kind: "long", cell: event => event.reason },
+		], events.slice(-SHOWN_COMMANDS).reverse())];
+	const content = loaded(() => get(route), render);
+	return card("Recorded commands", { about: "A recording shows what a client sends by IMAP.", actions: button("Record", start, { kind: "small" }) }, content);
 }
 
 function refusalCard(user) {
@@ -73,5 +110,5 @@ function appPasswordCard(user) {
 }
 
 export function userLoginsPage({ names: [name] }) {
-	return [userTabs(name, "/logins"), sessionCard(name), refusalCard(name), appPasswordCard(name), userFactorCard(name)];
+	return [userTabs(name, "/logins"), sessionCard(name), refusalCard(name), appPasswordCard(name), userFactorCard(name), recordingCard(name)];
 }

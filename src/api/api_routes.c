@@ -19,6 +19,7 @@ extern const struct api_route deleted_routes[], mailboxes_routes[], moves_routes
 extern const struct api_route queue_routes[];
 extern const struct api_route reset_link_routes[];
 extern const struct api_route rules_routes[];
+extern const struct api_route send_as_routes[];
 extern const struct api_route sender_routes[];
 extern const struct api_route sending_routes[];
 extern const struct api_route sign_on_routes[];
@@ -57,6 +58,7 @@ static const struct {
 	{ "Jobs and the audit log", audit_routes },
 	{ "Replies and forwarding", rules_routes },
 	{ "Allowed and blocked senders", sender_routes },
+	{ "Sending as another user", send_as_routes },
 	{ "Calendars and contacts", collections_routes },
 	{ "Deleted events and contacts", bin_routes },
 	{ "Your own account", account_routes },

@@ -45,6 +45,7 @@ extern const struct cli_command roost_user_search;
 extern const struct cli_command roost_user_set, roost_user_share;
 extern const struct cli_command roost_user_vacation;
 extern const struct cli_command roost_user_forward;
+extern const struct cli_command roost_user_send_as;
 extern const struct cli_command roost_user_senders;
 extern const struct cli_command roost_user_lock, roost_user_unlock, roost_user_reset_link, roost_user_limit, roost_domain_limit;
 extern const struct cli_command roost_factor, roost_factor_list, roost_factor_remove, roost_factor_require;
@@ -57,6 +58,7 @@ static const struct cli_command *const user_commands[] = {
 	&roost_user_vacation,
 	&roost_user_forward,
 	&roost_user_senders,
+	&roost_user_send_as,
 	&roost_user_show, &roost_user_rename, &roost_user_delete, &roost_user_move, &roost_user_jobs,
 	&roost_user_gather, &roost_user_missing, &roost_user_recreate,
 	&roost_user_lookup, &roost_user_rebind,

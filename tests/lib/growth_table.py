@@ -55,7 +55,7 @@ LISTS = """
 
 USER_COMMANDS = """
     & roost user create c$n@big.example backenda --password-stdin --hash
-    roost user <show|disable|enable|confirm|limit|vacation|forward|senders|reset-link|gather|lock> c$n@big.example
+    roost user <show|disable|enable|confirm|limit|vacation|forward|senders|send-as|reset-link|gather|lock> c$n@big.example
     roost user <unlock|passwd> c$n@big.example --hash
     roost user set c$n@big.example --display-name Cleo
     roost user app-password <add|revoke> c$n@big.example phone
@@ -105,9 +105,10 @@ SETTINGS = """
     PUT BASE/forwarding {"addresses": []}
     PUT BASE/senders/far.example {"action": "block"}
     POST BASE/app-passwords {"name": "phone"}
+    <PUT|DELETE> BASE/send-as/boss@one.example
     PUT BASE/shares/boss@one.example {"access": "read"}
     PUT BASE/read-state {"read_state": "separate"}
-    GET BASE/<vacation|forwarding|senders|app-passwords|shares|read-state>
+    GET BASE/<vacation|forwarding|senders|send-as|app-passwords|shares|read-state>
     DELETE BASE/<senders/far.example|app-passwords/phone|shares/boss@one.example>
     - site delete_things
     GET BASE/deleted-messages -> id=id

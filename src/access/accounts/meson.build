@@ -40,6 +40,7 @@ layer_sources += files(
   'principal_list.c',
   'record_labels.c',
   'private_entries.c',
+  'send_as.c',
   'sender_lists.c',
   'site_table.c',
   'strict_accounts.c',

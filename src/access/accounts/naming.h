@@ -16,6 +16,8 @@
 #define NAMING_KNOWS_ACCESS_RULES "access_rules"
 /* A flag in such a record: the daemon verifies the hashes of passlib, and CRAM-MD5. */
 #define NAMING_KNOWS_PASSLIB_HASHES "passlib_hashes"
+/* A flag in such a record: the daemon lets deputies send (send_as.h). */
+#define NAMING_KNOWS_SEND_AS "send_as"
 /* A flag in such a record: the daemon reads the addresses of target_address.h, and the ids of message_identity.h. */
 #define NAMING_KNOWS_TARGETS "target_addresses"
 /* A flag in such a record: a member or a login process has published it, and has `restrict_backends`. */

@@ -34,6 +34,10 @@ struct user_data_row user_data_row(enum user_data kind)
 		return (struct user_data_row){ "aliases", USER_DATA_IN_REGISTRY };
 	case USER_GROUPS:
 		return (struct user_data_row){ "memberships of groups", USER_DATA_IN_REGISTRY };
+	case USER_DEPUTIES:
+		return (struct user_data_row){ "who may send as the user", USER_DATA_IN_REGISTRY };
+	case USER_SEND_AS:
+		return (struct user_data_row){ "rights to send as other users", USER_DATA_IN_REGISTRY };
 	case USER_PASSWORDS:
 		return (struct user_data_row){ "passwords", USER_DATA_IN_REGISTRY };
 	case USER_IDENTITIES:

@@ -77,7 +77,7 @@
 /* By the hash of "from": { "from": name, "to": name, "server": name, "attempts": number } (open_rename.h). */
 #define RENAMING_RECORDS "renaming/"
 /* By account id: { "vacation": true, "subject", "text", "generated_text": true, "html", "start", "end",
- * "forward": [address...], "no_copy": true }. */
+ * "forward": [address...], "no_copy": true }, and the list of send_as.h. */
 #define RULES_RECORDS "rules/"
 #define SCRIPT_RECORDS "script/" /* by name: a global Sieve script (site_table.h) */
 /* By subject: { PROCESS: [[expiry in seconds since 1970, recipients]...] }. */

@@ -47,7 +47,7 @@ enum registry_journaling {
 
 struct registry_indexing {
 	bool is_labelled; /* for registry_find(). A change needs a new version in record_labels.c */
-	/* For registry_list_tagged(); registry_rules.c has their forms. A change needs a new VALID in
+	/* For registry_list_tagged(); registry_rules.c has their forms. A change needs a new VALID_VERSION in
 	 * registry_shortcuts.c. */
 	const char *tags;
 };

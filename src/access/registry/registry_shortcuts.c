@@ -15,6 +15,7 @@
 #define LANDINGS BYTES_LIT("=l")
 #define TAGS BYTES_LIT("=t")
 #define VALID BYTES_LIT("shortcuts")
+#define VALID_VERSION BYTES_LIT("2") /* of the tags in registry_rules.c */
 
 struct shortcut {
 	uint8_t text[KV_KEY_MAX];
@@ -137,7 +138,7 @@ void registry_shortcuts_update(struct kv_txn *t, const struct registry_line *old
 
 bool registry_shortcuts_are_valid(struct kv_txn *t)
 {
-	return !kv_has_failed(t) && kv_get_in_series(t, T_NUMBERS, VALID).n > 0;
+	return !kv_has_failed(t) && bytes_equal(kv_get_in_series(t, T_NUMBERS, VALID), VALID_VERSION);
 }
 
 void registry_shortcuts_rebuild(struct kv_txn *t)
@@ -161,7 +162,7 @@ void registry_shortcuts_rebuild(struct kv_txn *t)
 		follows_listed = is_listed;
 	}
 	kv_cursor_end(&c);
-	kv_put_in_series(t, T_NUMBERS, VALID, BYTES_LIT("1"));
+	kv_put_in_series(t, T_NUMBERS, VALID, VALID_VERSION);
 }
 
 /* Reading. */

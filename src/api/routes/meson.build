@@ -24,6 +24,7 @@ layer_sources += files(
   'route_reset_links.c',
   'route_rules.c',
   'route_scripts.c',
+  'route_send_as.c',
   'route_senders.c',
   'route_sending.c',
   'route_servers.c',

@@ -91,7 +91,7 @@ const struct api_route sending_routes[] = {
 		{ "password", .help = "The new password.", .flags = API_SECRET },
 		{ "password_hash", .help = "A hash of the new password.", .flags = API_SECRET },
 		{ "password_changed", "boolean", .help = "The password was changed in LDAP, SQL or another place outside the cluster." },
-		{ "keep_rules", "boolean", .help = "The forwarding, the out-of-office reply and the script are the user's own, and apply again." }),
+		{ "keep_rules", "boolean", .help = "The forwarding, the out-of-office reply, the deputies and the script are the user's own, and apply again." }),
 	  .result = USER_DETAIL,
 	  .command = "user unlock", .handle = post_unlock },
 	{ "GET", "/users/{user}/send-limit", "getUserSendLimit", "Show a user's hourly limit on recipients",

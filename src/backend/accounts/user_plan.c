@@ -493,6 +493,8 @@ static void plan_kind(enum user_data kind, struct store_view *v, const struct us
 	case USER_RULES:
 	case USER_ALIASES:
 	case USER_GROUPS:
+	case USER_DEPUTIES:
+	case USER_SEND_AS:
 	case USER_PASSWORDS:
 	case USER_SHARE_NOTICES:
 		break;

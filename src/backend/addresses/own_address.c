@@ -9,6 +9,7 @@
 #include "mime_syntax.h"
 #include "naming.h"
 #include "registry.h"
+#include "send_as.h"
 #include "server_addresses.h"
 
 enum alias_owner own_address_alias(const struct config *config, struct bytes user, struct bytes address,
@@ -154,6 +155,20 @@ static bool is_address_of_account(struct backend *b, struct bytes user, const ch
 	return is_own;
 }
 
+/* A copy that is behind may lack a removal. The caller then defers the request, as for an alias that is not known. */
+static bool is_address_of_deputy(const struct config *config, const char *id, struct bytes address, bool *is_certain)
+{
+	struct registry_txn *t = registry_read();
+	struct account deputy, owner;
+	bool is_allowed = account_by_id(t, bytes_of(id), &deputy) &&
+	                  send_as_find_owner(t, config, address, &deputy, &owner);
+
+	if (is_allowed && !registry_is_certain(t, REGISTRY_TO_ADMIT))
+		is_allowed = *is_certain = false;
+	registry_end(&t);
+	return is_allowed;
+}
+
 /* A backend without the directory serves requests although its copy may lack an alias that the frontend has. */
 static bool knows_all_aliases(void)
 {
@@ -169,9 +184,10 @@ bool own_address_is_allowed(struct backend *b, struct loop *loop, struct bytes u
 {
 	struct arena a = { 0 };
 	struct acl_question q = { .backend = b, .loop = loop, .arena = &a, .why = why };
-	const bool is_certain = knows_all_aliases();
+	bool is_certain = knows_all_aliases();
 	const bool is_allowed = is_address_of_account(b, user, id, address, &a) ||
 	                        own_address_alias(b->cfg, user, address, &a) == ALIAS_OF_USER ||
+	                        is_address_of_deputy(b->cfg, id, address, &is_certain) ||
 	                        is_in_senders_list(b, user, address, &a, why) ||
 	                        own_address_is_shared(b->cfg, user, address, find_acl_blocking, &q, &a);
 

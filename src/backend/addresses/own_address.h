@@ -23,9 +23,9 @@ bool own_address_at_server(const struct backend *b, struct registry_txn *t, stru
                            struct account *account_r);
 /* Whether A and B differ at most in their case and their details. */
 bool own_address_is_same(struct bytes a, struct bytes b);
-/* Whether ADDRESS is that of USER, whose account has the ID, an alias that reaches them, a shared address of theirs, or
- * in their list. It may block, also while LOOP asks the directory. False with WHY if that is not known; otherwise its
- * kind is FAULT_NONE. */
+/* Whether ADDRESS is that of USER, whose account has the ID, an alias that reaches them, a shared address of theirs,
+ * that of a user whose deputy they are, or in their list. It may block, also while LOOP asks the directory. False with
+ * WHY if that is not known; otherwise its kind is FAULT_NONE. */
 bool own_address_is_allowed(struct backend *b, struct loop *loop, struct bytes user, const char *id,
                             struct bytes address, struct fault *why);
 

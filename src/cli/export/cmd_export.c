@@ -146,6 +146,8 @@ static void export_kind(struct user_export *x, enum user_data kind)
 	case USER_QUOTA:
 	case USER_SERVER_ENTRIES:
 	case USER_GROUPS:
+	case USER_DEPUTIES:
+	case USER_SEND_AS:
 	case USER_PASSWORDS:
 	case USER_FEEDS:
 	case USER_PUSH:

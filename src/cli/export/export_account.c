@@ -9,6 +9,7 @@
 #include "collection_remote.h"
 #include "json_values.h"
 #include "registry_remote.h"
+#include "send_as.h"
 #include "user_data_remote.h"
 
 /* VALUE is given, and is left out if it is empty. */
@@ -32,10 +33,13 @@ static bool read_exported_rules(void *arg, struct registry_txn *t, struct fault 
 {
 	struct account_export *x = arg;
 	struct account a;
+	json_t *rules;
 
 	if (!registry_remote_account(t, x->config, x->user, &a, why))
 		return false;
-	set_account_member(x, "rules", json_deep_copy(registry_peek(t, RULES_RECORDS, bytes_of(a.id))));
+	rules = json_deep_copy(registry_peek(t, RULES_RECORDS, bytes_of(a.id)));
+	(void)json_object_del(rules, SEND_AS_MEMBER); /* its ids mean nothing at another site */
+	set_account_member(x, "rules", rules);
 	return true;
 }
 

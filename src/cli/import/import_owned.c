@@ -17,6 +17,7 @@
 #include "import_tree.h"
 #include "registry_remote.h"
 #include "rules_support.h"
+#include "send_as.h"
 #include "sender_lists.h"
 #include "sieve.h"
 #include "user_data.h"
@@ -124,12 +125,14 @@ struct rules_import {
 static bool find_present_rules(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct rules_import *r = arg;
+	const json_t *rules;
 	struct account a;
 
 	if (!registry_remote_account(t, r->user->job->config, r->user->name, &a, why))
 		return false;
 	r->server = arena_str(&r->user->arena, bytes_of(a.server));
-	r->has_rules = json_object_size(registry_get(t, RULES_RECORDS, bytes_of(a.id))) > 0;
+	rules = registry_get(t, RULES_RECORDS, bytes_of(a.id));
+	r->has_rules = json_object_size(rules) > (json_object_get(rules, SEND_AS_MEMBER) != NULL ? 1 : 0);
 	return true;
 }
 
@@ -350,6 +353,8 @@ static bool import_kind_of_data(struct account_import *x, enum user_data kind)
 	case USER_KEPT_MAIL:
 	case USER_SERVER_ENTRIES:
 	case USER_GROUPS:
+	case USER_DEPUTIES:
+	case USER_SEND_AS:
 	case USER_PASSWORDS:
 	case USER_FEEDS:
 	case USER_PUSH:

@@ -15,6 +15,7 @@ layer_sources += files(
   'master_wait.c',
   'masters.c',
   'registry_remote.c',
+  'send_as_remote.c',
   'site_naming.c',
   'standby_list.c',
   'tree_home.c',

@@ -9,6 +9,7 @@
 #include "registry_batch.h"
 #include "registry_remote.h"
 #include "restore_private.h"
+#include "send_as.h"
 #include "view_others.h"
 
 struct entry_search {
@@ -134,19 +135,56 @@ static bool add_missing_rules(void *arg, struct registry_txn *t, struct fault *w
 	return true;
 }
 
-bool restore_rules(struct restoring *r, struct fault *why)
+static struct rules_search rules_in_backup(struct restoring *r)
 {
-	struct rules_search s = { .id = &r->id,
-		                  .key = bytes_of(
-					  arena_printf(&r->id.arena, RULES_RECORDS "%.*s", BYTES_FMT(r->id.account))) };
-	bool ok;
+	const char *key = arena_printf(&r->id.arena, RULES_RECORDS "%.*s", BYTES_FMT(r->id.account));
+	struct rules_search s = { .id = &r->id, .key = bytes_of(key) };
 
 	store_view_each_attribute(r->v, 0, 0, find_rules, &s);
+	return s;
+}
+
+bool restore_rules(struct restoring *r, struct fault *why)
+{
+	struct rules_search s = rules_in_backup(r);
+	bool ok;
+
+	(void)json_object_del(s.record, SEND_AS_MEMBER); /* see restore_deputies() */
 	ok = s.record == NULL || !r->id.has_accounts || registry_remote_once(r->id.config, add_missing_rules, &s, why);
 	json_decref(s.record);
 	if (ok && s.is_restored)
 		printer_text(r->out, "%.*s: out-of-office reply and forwarding restored\n", BYTES_FMT(r->id.to_owner));
 	return ok || fault_context(why, "the mail is restored, but the out-of-office reply and the forwarding are not");
+}
+
+struct deputy_check {
+	struct bytes account;
+	bool has_deputies;
+};
+
+static bool check_present_deputies(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct deputy_check *c = arg;
+
+	c->has_deputies = json_object_get(registry_peek(t, RULES_RECORDS, c->account), SEND_AS_MEMBER) != NULL;
+	return true;
+}
+
+/* The right may have been ended on purpose since the backup, so the operator decides. */
+bool restore_deputies(struct restoring *r, struct fault *why)
+{
+	json_t *rules = rules_in_backup(r).record;
+	const bool had_deputies = json_object_get(rules, SEND_AS_MEMBER) != NULL;
+	struct deputy_check c = { .account = r->id.account };
+
+	json_decref(rules);
+	if (!had_deputies)
+		return true;
+	if (!registry_remote_once(r->id.config, check_present_deputies, &c, why))
+		return false;
+	if (!c.has_deputies)
+		restore_note(r, r->id.to, "left out: who may send as the user; `roost user send-as` names them again");
+	return true;
 }
 
 struct key_search {

@@ -185,6 +185,8 @@ static bool restore_kind(struct restoring *r, enum user_data kind, struct fault 
 		return !r->id.is_revived || restore_aliases(r, why);
 	case USER_GROUPS:
 		return !r->id.is_revived || restore_groups(r, why);
+	case USER_DEPUTIES:
+		return !r->id.is_revived || restore_deputies(r, why);
 	case USER_IDENTITIES:
 		return !is_user || restore_identities(r, why);
 	case USER_FEEDS:
@@ -218,6 +220,8 @@ static bool restore_kind(struct restoring *r, enum user_data kind, struct fault 
 			buffer_addf(&r->only_remains, "%s%s", r->only_remains.n > 0 ? "; " : "",
 			            user_data_row(kind).name);
 		break;
+	/* Other users' lists keep the account's id, also through a purge. */
+	case USER_SEND_AS:
 	/* restore_tree() restores or reports these with each mailbox. */
 	case USER_SHARING:
 	case USER_METADATA:

@@ -174,6 +174,8 @@ bool restore_rules(struct restoring *r, struct fault *why);
 /* For a revived account: create the aliases that no longer exist; report the groups that it is no longer in. */
 bool restore_aliases(struct restoring *r, struct fault *why);
 bool restore_groups(struct restoring *r, struct fault *why);
+/* For a revived account: report that it has lost those who could send as it. */
+bool restore_deputies(struct restoring *r, struct fault *why);
 
 /* ---- restore_settings.c: each prints what it restores ---- */
 

@@ -171,6 +171,8 @@ static void undelete_kind(struct user_undelete *u, enum user_data kind, struct b
 	case USER_RULES:
 	case USER_ALIASES:
 	case USER_GROUPS:
+	case USER_DEPUTIES:
+	case USER_SEND_AS:
 	case USER_PASSWORDS:
 	case USER_SHARE_NOTICES:
 		break;

@@ -9,8 +9,10 @@
 #include "domain.h"
 #include "factors.h"
 #include "guess_counts.h"
+#include "json_values.h"
 #include "registry_remote.h"
 #include "rules_support.h"
+#include "send_as.h"
 #include "sender_lists.h"
 
 struct summary {
@@ -122,6 +124,29 @@ static void print_forwarding_state(const struct summary *s, const struct account
 		printer_text(s->out, "forwarding is stopped: %s\n", support.problem.what);
 }
 
+bool account_summary_print_deputies(const char *owner, const json_t *names, struct printer *out)
+{
+	struct buffer text = { 0 };
+	json_t *name;
+	size_t i;
+
+	jmap_json_write(&text, names);
+	buffer_add_u8(&text, '\0');
+	printer_field(out, "send_as", cell_json((const char *)text.p));
+	buffer_fini(&text);
+	json_array_foreach (names, i, name)
+		printer_text(out, "may send as %s: %s\n", owner, json_string_value(name));
+	return json_array_size(names) > 0;
+}
+
+static void print_deputies_of(const struct summary *s, struct registry_txn *t, const struct account *a)
+{
+	json_t *names = send_as_names(t, s->config, a);
+
+	(void)account_summary_print_deputies(a->name, names, s->out);
+	json_decref(names);
+}
+
 static bool print_summary(void *arg, struct registry_txn *t, struct fault *why)
 {
 	static const struct table_column alias_columns[] = { { .key = "address" }, { 0 } };
@@ -148,6 +173,7 @@ static bool print_summary(void *arg, struct registry_txn *t, struct fault *why)
 	account_summary_print_factors(account_summary_count_factors(t, s->config, &a), s->out);
 	print_guesses(s, t);
 	print_forwarding_state(s, &a, registry_peek(t, RULES_RECORDS, bytes_of(a.id)));
+	print_deputies_of(s, t, &a);
 	printer_list(s->out, "aliases", alias_columns);
 	aliases_of_account(t, bytes_of(a.id), print_alias, s);
 	return true;

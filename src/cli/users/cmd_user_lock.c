@@ -20,6 +20,7 @@
 #include "password_prompt.h"
 #include "queue_hosts.h"
 #include "rules_support.h"
+#include "send_as.h"
 #include "site_accounts.h"
 #include "source_account.h"
 #include "trace_line.h"
@@ -36,7 +37,7 @@ struct account_locking {
 	struct registry_txn *t;
 	const char *id;
 	char server[REGISTRY_MAX_KEY + 1];
-	json_t *rules; /* owned; may be NULL */
+	json_t *rules, *deputies; /* owned; may be NULL */
 	bool has_revoked_password, is_disabled;
 	size_t app_passwords, tokens, factors;
 	struct buffer former_names, reused_names; /* lines */
@@ -49,6 +50,8 @@ static bool find_locked_user(struct account_locking *l, struct registry_txn *t, 
 	(void)snprintf(l->server, sizeof(l->server), "%s", a->state == ACCOUNT_ACTIVE ? a->server : "");
 	json_decref(l->rules);
 	l->rules = account_summary_copy_rules(t, a);
+	json_decref(l->deputies);
+	l->deputies = send_as_names(t, l->user.config, a);
 	buffer_clear(&l->replaced);
 	buffer_add(&l->replaced, login_present_hash(t, l->user.config, l->user.name));
 	return true;
@@ -71,6 +74,7 @@ static bool show_scripts(const struct args *a, const struct account_locking *l, 
 
 static int end_locking(struct account_locking *l, int status)
 {
+	json_decref(l->deputies);
 	json_decref(l->rules);
 	buffer_fini(&l->hash);
 	buffer_fini(&l->replaced);
@@ -229,6 +233,7 @@ static int complete_lock(const struct args *a, const struct account_locking *l)
 	account_summary_print_factors(l->factors, a->out);
 	(void)account_summary_print_forwarding(l->rules, a->out);
 	(void)account_summary_print_senders(l->rules, "senders: ", a->out);
+	(void)account_summary_print_deputies(user, l->deputies, a->out);
 	check_lock_in_cluster(l, &problems);
 	if (!show_scripts(a, l, &why))
 		buffer_addf(&problems, "; %s", why.what);
@@ -320,6 +325,8 @@ static bool check_no_rules_resume(const struct account_locking *l, struct fault 
 		return refuse_unlock(l, "forwarding", "user forward NAME --off", why);
 	if (vacation_from_record(l->rules).is_enabled)
 		return refuse_unlock(l, "an out-of-office reply", "user vacation NAME --off", why);
+	if (json_array_size(l->deputies) > 0)
+		return refuse_unlock(l, "a deputy", "user send-as NAME --remove DEPUTY", why);
 	if (l->server[0] != '\0' && !sieve_find_active(l->user.config, l->user.account_name, &has_script, why))
 		return fault_context(why, "the account stays locked, because its scripts cannot be checked");
 	return !has_script || refuse_unlock(l, "an active script", "sieve deactivate NAME", why);
@@ -352,6 +359,7 @@ static int run_user_unlock(const struct args *a)
 	printer_text(a->out, "%s is unlocked%s. Their forwarding and scripts apply again.\n", l.user.account_name,
 	             l.is_disabled ? ", but stays disabled" : "");
 	(void)account_summary_print_forwarding(l.rules, a->out);
+	(void)account_summary_print_deputies(l.user.account_name, l.deputies, a->out);
 	if (!show_scripts(a, &l, &why))
 		(void)fprintf(stderr, "warning: %s\n", why.what);
 	printer_text(a->out, "Held mail stays in the queue. List it with `roost queue list --user NAME`, and then run\n"
@@ -371,8 +379,8 @@ const struct cli_command roost_user_lock = {
 	.summary = "Stop all use of a stolen account",
 	.operands = "NAME",
 	.description = "Ends the user's sessions, revokes their password, application passwords and API tokens, and holds "
-	               "their mail in the queues of all hosts. It suspends and shows their forwarding and Sieve "
-	               "scripts. Incoming mail is still stored.\n"
+	               "their mail in the queues of all hosts. It suspends and shows their forwarding, their Sieve "
+	               "scripts, and the right to send as them. Incoming mail is still stored.\n"
 	               "\n"
 	               "If a host cannot be reached, the command names it and fails. It can be repeated.",
 	.example = "roost user lock fred",
@@ -388,15 +396,15 @@ const struct cli_command roost_user_unlock = {
 	.summary = "Give a locked account a new password",
 	.operands = "NAME",
 	.description = "Reads the new password from standard input, and ends the lock. It fails while the user has "
-	               "forwarding, an out-of-office reply or an active script, because those may be an intruder's. "
-	               "Held mail stays in the queue.",
+	               "forwarding, an out-of-office reply, a deputy or an active script, because those may be an "
+	               "intruder's. Held mail stays in the queue.",
 	.example = "roost user unlock fred",
 	.options = OPTIONS(
 		{ .name = "--hash", .help = "Read a password hash instead." },
 		{ .name = "--password-changed",
 		  .help = "Read no password, because you have changed it in LDAP, SQL or another place outside the cluster." },
 		{ .name = "--keep-rules",
-		  .help = "Resume the forwarding, the out-of-office reply and the script, because they are the user's own." },
+		  .help = "Resume the forwarding, the out-of-office reply, the deputies and the script, because they are the user's own." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.effect = COMMAND_REVOKES,

@@ -112,6 +112,7 @@ static bool publish_rules(void *arg, struct registry_txn *t, struct fault *why)
 	registry_set_flag(own, NAMING_KNOWS_GROUPS_AND_DOMAINS, true);
 	registry_set_flag(own, NAMING_KNOWS_ACCESS_RULES, true);
 	registry_set_flag(own, NAMING_KNOWS_PASSLIB_HASHES, true);
+	registry_set_flag(own, NAMING_KNOWS_SEND_AS, true);
 	older_daemons_write(t, own);
 	registry_set_flag(own, NAMING_RESTRICTS_BACKENDS,
 	                  (naming.role->class->kind == ROSTER_MEMBER || is_login_process(config)) &&

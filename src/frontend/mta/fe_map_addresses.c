@@ -3,6 +3,7 @@
 
 #include "fe_address_target.h"
 #include "fe_map_private.h"
+#include "fe_send_as.h"
 #include "fe_srs.h"
 #include "folder_senders.h"
 #include "mail_path.h"
@@ -161,7 +162,8 @@ static enum fe_address_result add_folder_senders(struct fe_lookup *l, const char
 	return has_failed ? fe_address_defer(l, "the accounts cannot be read now, try again later") : FE_ADDRESS_FOUND;
 }
 
-/* Postfix would split a name with a space or a comma into the names of other users. */
+/* The filter needs a user to be the first sender of their own address. Postfix would split a name with a space or a
+ * comma into the names of other users. */
 enum fe_address_result fe_map_senders(struct fe_lookup *l, struct bytes key, struct buffer *value)
 {
 	enum fe_address_result result = resolve_own_address(l, key);
@@ -178,6 +180,8 @@ enum fe_address_result fe_map_senders(struct fe_lookup *l, struct bytes key, str
 		else if (target->kind == TARGET_FOLDER && l->has_alias)
 			result = add_folder_senders(l, target->value, &senders);
 	}
+	if (result == FE_ADDRESS_FOUND)
+		result = fe_send_as_add_deputies(l, &senders);
 	for (size_t i = 0; i < senders.count; i++) {
 		if (strpbrk(senders.at[i].user, " ,") == NULL)
 			add_to_list(value, senders.at[i].user);

@@ -43,6 +43,8 @@ static const struct map_row {
 	{ "srs", fe_map_srs, .takes_address = true },
 	{ "srs-domain", fe_map_srs_domain, .takes_address = false },
 	{ "authors", fe_map_authors, .takes_address = false },
+	{ "deputy", fe_map_deputy, .takes_address = false },
+	{ "owners", fe_map_owners, .takes_address = false },
 	{ "dane", .look_up_slowly = fe_map_dane },
 	{ "dkim", fe_map_dkim, .is_for_signer = true },
 };

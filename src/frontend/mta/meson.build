@@ -7,6 +7,7 @@ layer_sources += files(
   'fe_map_dane.c',
   'fe_map_dkim.c',
   'fe_mta.c',
+  'fe_send_as.c',
   'fe_socketmap.c',
   'fe_srs.c',
   'smtp_sessions.c',

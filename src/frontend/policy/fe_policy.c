@@ -8,6 +8,7 @@
 #include "fe_mta.h"
 #include "fe_part.h"
 #include "fe_policy.h"
+#include "fe_send_as.h"
 #include "fe_waiting_mail.h"
 #include "ip_address.h"
 #include "line_session.h"
@@ -69,6 +70,15 @@ static bool refuse_by_limit(struct fe_policy *s, const struct fault *why)
 	return answer_policy(s, action);
 }
 
+/* The map `senders` cannot list a large group. For its members, "OK" makes Postfix skip the rest of its present list of
+ * restrictions, and so reject_sender_login_mismatch. */
+static const char *action_for_sender(const struct config *config, const struct policy_request *r)
+{
+	if (!bytes_equal_str(r->state, "MAIL") && !bytes_equal_str(r->state, "RCPT"))
+		return NO_OBJECTION;
+	return fe_send_as_is_unlisted_deputy(config, r->user, r->sender) ? "OK" : NO_OBJECTION;
+}
+
 /* Postfix reports the number of recipients from DATA on. They are counted at the end of the message. */
 static bool judge_submission(struct fe_policy *s, const struct policy_request *r, struct bytes connection)
 {
@@ -79,6 +89,7 @@ static bool judge_submission(struct fe_policy *s, const struct policy_request *r
 	struct sending_charge charge;
 	struct fault why;
 	bool is_allowed = is_valid && sending_check(fe->config, r->user, count, &why);
+	const char *action = action_for_sender(fe->config, r);
 	const enum fe_address_result read = fe_lookup_check(&s->mta.lookup, mark, FE_ADDRESS_FOUND);
 
 	if (read != FE_ADDRESS_FOUND)
@@ -96,7 +107,7 @@ static bool judge_submission(struct fe_policy *s, const struct policy_request *r
 	}
 	if (is_allowed && bytes_equal_str(r->state, "END-OF-MESSAGE"))
 		is_allowed = sending_charge(fe->config, r->user, count, SENDING_BY_USER, &charge, &why);
-	return is_allowed ? answer_policy(s, NO_OBJECTION) : refuse_by_limit(s, &why);
+	return is_allowed ? answer_policy(s, action) : refuse_by_limit(s, &why);
 }
 
 /* The probes themselves come from the loopback address. */

@@ -94,6 +94,8 @@ class Person:
         roost("user", "vacation", self.name, "--on", "--subject", "Away", "--text", "Back in May.")
         roost("user", "forward", self.name, "elsewhere@example.net")
         roost("user", "senders", self.name, "--block", "example.com")
+        roost("user", "send-as", self.name, "--add", self.colleague)
+        roost("user", "send-as", self.colleague, "--add", self.name)
         roost("alias", "add", f"{self.name}-sales@example.org", self.name)
         self.app_password = json.JSONDecoder().raw_decode(roost("user", "app-password", "add", self.name, "phone", "--json"))[0]["password"]
 
@@ -178,6 +180,12 @@ class Person:
 
     def groups(self) -> Any:
         return self.answers(self.own, f"MYRIGHTS {self.folder_of(self.colleague, 'Staff')}")
+
+    def deputies(self) -> Any:
+        return f"{self.name}@example.org" in [i["email"] for i in self.other.call("Identity/get")["list"]]
+
+    def send_as(self) -> Any:
+        return f"{self.colleague}@example.org" in [i["email"] for i in self.own.call("Identity/get")["list"]]
 
     def passwords(self) -> Any:
         with contextlib.closing(Raw(self.site.front.imap)) as c:
@@ -323,7 +331,7 @@ def test_a_purge_leaves_nothing_and_an_older_backup_restores_the_user(site: Jmap
     printed = site.roost("restore", "--user", "dana")
     assert "the last backup that has dana" in printed
     site.roost("user", "passwd", "dana", text=PASSWORD + "\n")
-    lost = "KEPT_MAIL GROUPS PASSWORDS PUSH WAITING_MAIL SHARE_NOTICES SIEVE_MEMORY URL_KEYS FOLLOWERS PRIVATE_STATE"
+    lost = "KEPT_MAIL GROUPS DEPUTIES PASSWORDS PUSH WAITING_MAIL SHARE_NOTICES SIEVE_MEMORY URL_KEYS FOLLOWERS PRIVATE_STATE"
     check_losses(before, dana.view(), lost, printed, RESTORE_WORDS)
     site.roost("user", "delete", "dana", "--purge", "--wait")
     site.create_account("dana", "backenda")

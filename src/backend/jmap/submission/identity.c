@@ -1,5 +1,6 @@
-/* identity.c - Identity (RFC 8621 section 6). The user's address and each of their aliases have a default identity, of
- * which only the user's changes are stored. Those that the user has created are stored completely. */
+/* identity.c - Identity (RFC 8621 section 6). The user's address, each of their aliases and each user as whom they may
+ * send have a default identity, of which only the user's changes are stored. Those that the user has created are stored
+ * completely. */
 #include <inttypes.h>
 
 #include "address.h"
@@ -7,6 +8,7 @@
 #include "jmap_sending.h"
 #include "own_address.h"
 #include "registry.h"
+#include "send_as.h"
 #include "sieve.h"
 #include "utf8.h"
 
@@ -82,6 +84,28 @@ static json_t *default_addresses(struct call *c, json_t **name_r)
 	return all.list;
 }
 
+/* The name and the email of each user as whom this one may send. The array lasts as long as the call. */
+static json_t *represented_users(struct call *c)
+{
+	struct registry_txn *t = registry_read();
+	json_t *users = call_keep(c, json_array());
+	struct account deputy, *owners = NULL;
+	size_t count = 0;
+
+	if (account_by_id(t, bytes_of(c->head.user_id), &deputy))
+		count = send_as_owners(t, c->backend->cfg, &deputy, &c->task.arena, &owners);
+	for (size_t i = 0; i < count; i++) {
+		const struct bytes address = own_address_main(c->backend, t, bytes_of(owners[i].name), &c->task.arena);
+		const char *name = json_get_text(owners[i].record, "display_name");
+
+		(void)json_array_append_new(users, json_pack("{ssso}", "name", name, "email", jmap_string(address)));
+	}
+	if (registry_has_failed(t, NULL))
+		(void)call_unavailable(c, CAUSE_STORE_FAILED, "the user's addresses cannot be read");
+	registry_end(&t);
+	return users;
+}
+
 /* ---- listing ---- */
 
 static json_t *blank_identity(json_t *name, json_t *email)
@@ -117,7 +141,7 @@ static bool has_identity_for(const json_t *list, const json_t *address)
 
 static json_t *list_identities(struct call *c)
 {
-	json_t *name, *addresses = default_addresses(c, &name);
+	json_t *name, *addresses = default_addresses(c, &name), *owners = represented_users(c);
 	json_t *changes = jmap_records(c, CHANGED_IDENTITIES), *created = jmap_records(c, CREATED_IDENTITIES);
 	json_t *shared = identity_shared_addresses(c), *list = call_has_failed(c) ? NULL : json_array();
 
@@ -131,6 +155,12 @@ static json_t *list_identities(struct call *c)
 	for (size_t i = 0; list != NULL && i < json_array_size(shared); i++) {
 		if (!has_identity_for(created, json_array_get(shared, i)))
 			add_default_identity(c, list, changes, name, json_array_get(shared, i));
+	}
+	for (size_t i = 0; list != NULL && i < json_array_size(owners); i++) {
+		json_t *owner = json_array_get(owners, i), *address = json_object_get(owner, "email");
+
+		if (!has_identity_for(created, address))
+			add_default_identity(c, list, changes, json_object_get(owner, "name"), address);
 	}
 	(void)json_array_extend(list, created);
 	json_decref(changes);

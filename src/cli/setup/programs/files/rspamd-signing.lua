@@ -85,6 +85,16 @@ local function sign(task, domain, may_use_parent)
   end)
 end
 
+-- Calls CALLBACK with whether the user may send as ADDRESS. The map `senders` omits the deputies in large groups.
+local function with_permission(task, address, callback)
+  roost.lookup(task, 'senders', address, function(users)
+    if not users or roost.list_has(users, task:get_user()) then
+      return callback(users ~= nil)
+    end
+    roost.lookup(task, 'deputy', task:get_user() .. '\n' .. address, function(owner) callback(owner ~= nil) end)
+  end)
+end
+
 -- Calls CALLBACK with the addresses in the field NAME if all are the user's, and otherwise refuses the message.
 local function with_own_authors(task, name, callback)
   with_authors(task, name, function(addresses)
@@ -93,8 +103,8 @@ local function with_own_authors(task, name, callback)
     end
     local unchecked = #addresses
     for _, address in ipairs(addresses) do
-      roost.lookup(task, 'senders', address, function(users)
-        if not roost.list_has(users, task:get_user()) then
+      with_permission(task, address, function(is_permitted)
+        if not is_permitted then
           return refuse_author(task, name, address)
         end
         unchecked = unchecked - 1
@@ -152,8 +162,8 @@ local function sign_submission(task)
     if not addresses or #addresses > 1 then
       return sign_own_mail(task)
     end
-    roost.lookup(task, 'senders', addresses[1], function(users)
-      if roost.list_has(users, task:get_user()) then
+    with_permission(task, addresses[1], function(is_permitted)
+      if is_permitted then
         sign_own_mail(task)
       else
         check_resent_mail(task, addresses[1])

@@ -28,7 +28,10 @@ enum fe_address_result fe_send_as_add_deputies(struct fe_lookup *l, struct addre
 
 	if (find_resolved_owner(l, t, senders->arena, &owner))
 		send_as_add_deputies(t, l->fe->config, &owner, senders);
-	is_certain = senders->count == before || registry_is_certain(t, REGISTRY_TO_ADMIT);
+	if (senders->count > before)
+		is_certain = registry_is_certain(t, REGISTRY_TO_ADMIT);
+	else
+		is_certain = !registry_has_failed(t, NULL);
 	registry_end(&t);
 	return is_certain ? FE_ADDRESS_FOUND : fe_address_defer(l, DEPUTIES_UNKNOWN_TEXT);
 }

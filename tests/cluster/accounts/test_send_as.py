@@ -148,3 +148,18 @@ def test_users_and_administrators_name_deputies_of_their_own_domain(m):
     assert own.put("/account/send-as/boss@other.example") == session.get("/account/send-as") == {"send_as": ["boss@other.example"]}
     assert session.delete("/account/send-as/boss@other.example") == {"send_as": []}
     assert "addOwnSendAs" in str(admin.get("/audit", users="true")) and "roost user send-as" in m.roost("audit")
+
+
+def test_a_full_list_drops_deleted_users(m, tmp_path):
+    create(m, "crowded")
+    names = [f"helper{n}" for n in range(101)]
+    (tmp_path / "names").write_text("\n".join(names) + "\n")
+    m.roost("user", "create", "--csv", tmp_path / "names")
+    options = [f"--add={name.title()}@Example.org" for name in names]
+    assert "at most 25" in m.roost("user", "send-as", "crowded", *options[:26], status=1)
+    for first in range(0, 100, 25):
+        send_as(m, "crowded", *options[first:first + 25])
+    assert "at most 100" in m.roost("user", "send-as", "crowded", options[100], status=1)
+    m.roost("user", "delete", names[0])
+    assert send_as(m, "crowded", options[100]) == names[1:]
+    assert send_as(m, "crowded", *(option.replace("add", "remove") for option in options[1:26])) == names[26:]

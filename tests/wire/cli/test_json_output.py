@@ -93,6 +93,7 @@ def test_rules(site):
     assert pick([result(site, "user", "vacation", "ann", "--text", "Away")], "enabled", "text", "end") == [(False, "Away", None)]
     assert pick([result(site, "user", "forward", "ann")], "addresses", "keep_copy") == [([], True)]
     assert result(site, "user", "senders", "ann", "--block", "example.com") == {"senders": [{"action": "block", "sender": "example.com"}]}
+    assert result(site, "user", "send-as", "ann") == {"send_as": []}
 
 
 def test_sources(site, tmp_path):

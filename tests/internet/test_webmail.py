@@ -6,6 +6,7 @@ import json
 import os
 import re
 import shlex
+import smtplib
 import ssl
 import urllib.parse
 import zlib
@@ -15,7 +16,7 @@ import pytest
 from api import basic
 from authenticator import App
 from dav import card, unfold
-from internet import PUBLIC_NAME, new_subject
+from internet import PUBLIC_NAME, message, new_subject
 from packaged import PASSWORD, blocks
 from roost import wait_for
 from webmail import ORIGIN, Roundcube, add_contact, check_proxy, contact_form, list_contacts, logged_in, refused_logins
@@ -83,6 +84,54 @@ def test_one_address_cannot_occupy_all_processes(site):
         answers = list(pool.map(lambda _: Roundcube(site, "192.0.2.123").try_password("willy", "wrong").text, range(8)))
     assert any("Too many failed login attempts" in answer for answer in answers)
     logged_in(site, "fred")
+
+
+def test_a_group_answers_as_a_shared_mailbox(site):
+    for user in "winnie", "wyatt":
+        site.add_user(user)
+    site.sh("""roost user create w.info --no-password --display-name 'Help Desk'; roost group create w-desk winnie wyatt
+        roost acl set --user w.info INBOX group:w-desk write; roost user send-as w.info --add group:w-desk""")
+    winnie, wyatt, info = logged_in(site, "winnie"), logged_in(site, "wyatt"), "w.info@example.org"
+
+    def reply(browser, folder="Other Users/w.info", uid=1):
+        """The draft as Roundcube has prepared it, and its sender."""
+        location = browser.request(f"_task=mail&_action=compose&_reply_uid={uid}&_mbox={urllib.parse.quote(folder)}").headers["Location"]
+        page = browser.request(urllib.parse.urlsplit(location).query).text
+        identity, text = re.search(r'<option value="(\d+)" selected[^>]*>([^<]*@[^<]*)', page).groups()
+        return (re.search(r'"compose_id":"(\w+)"', page)[1], identity), html.unescape(text)
+
+    # Winnie gets mail for the team, for both, and from the team. The team's own INBOX gets a blind copy.
+    site.stored("winnie", site.deliver("winnie@example.org", To=info))
+    site.stored("winnie", site.deliver("winnie@example.org", To=f"Help Desk <{info}>", Cc="winnie@example.org"))
+    site.stored("winnie", site.submit("wyatt", "winnie@example.org", info, To="list@example.net"))
+    site.stored("winnie", site.deliver(info, To="list@example.net"))
+    assert [reply(winnie, "INBOX", uid)[1] for uid in (1, 2, 3)] == [f"Help Desk <{info}>", "winnie@example.org", "winnie@example.org"]
+
+    for user, browser in ("winnie", winnie), ("wyatt", wyatt):
+        assert "sent_successfully" in browser.send(reply(browser)[0], "pat@example.net", subject := new_subject())
+        mail = site.provider.received("pat@example.net", subject)
+        assert (mail.sender, mail.spf, mail.signers) == (info, "pass", ["example.org"])
+        site.host.until(f"roost trace --user {user} | grep 'from {info}.* by {user}'")
+
+    site.sh("roost user set w.info --display-name Support")
+    open_draft, sender = reply(wyatt)
+    assert sender == f"Support <{info}>"
+    with site.submission("wyatt") as smtp:
+        site.sh("roost group remove w-desk wyatt")
+        with pytest.raises(smtplib.SMTPRecipientsRefused):
+            smtp.sendmail(info, "pat@example.net", message(info, "pat@example.net", new_subject()))
+        with pytest.raises(smtplib.SMTPDataError, match="not one of your addresses"):
+            smtp.sendmail("wyatt@example.org", "pat@example.net", message(info, "pat@example.net", new_subject()))
+    assert "not owned by user" in wyatt.send(open_draft, "pat@example.net", new_subject())
+    assert [address for address, _ in wyatt.signatures()] == ["wyatt@example.org"]
+
+    # The map `senders` does not list a group of this size.
+    site.sh("""seq -f w-member%g 250 >members; roost user create --csv members
+        roost group add w-desk $(cat members)""")
+    assert "winnie" not in site.sh(f"postmap -q {info} socketmap:inet:127.0.0.1:2526:senders")
+    assert site.provider.received("pat@example.net", site.submit("winnie", "pat@example.net", info)).signers == ["example.org"]
+    with pytest.raises(smtplib.SMTPRecipientsRefused):
+        site.submit("wyatt", "pat@example.net", info)
 
 
 def test_the_largest_attachment_can_be_sent(site):

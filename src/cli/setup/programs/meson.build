@@ -42,6 +42,7 @@ setup_files = files(
   'files/roundcube-merge.php',
   'files/roundcube-plugin.php',
   'files/roundcube-resolve.php',
+  'files/roundcube-send-as.php',
   'files/roundcube-store.php',
   'files/roundcube-untrusted.php',
   'files/rspamd-aliases.conf',

@@ -98,6 +98,7 @@ const struct site_program site_programs[] = {
 		{ "roundcube-expire.php", WEBMAIL_PLUGIN_DIR "expire.php", NULL },
 		{ "roundcube-merge.php", WEBMAIL_PLUGIN_DIR "merge.php", NULL },
 		{ "roundcube-resolve.php", WEBMAIL_PLUGIN_DIR "resolve.php", NULL },
+		{ "roundcube-send-as.php", WEBMAIL_PLUGIN_DIR "send-as.php", NULL },
 		{ "roundcube-untrusted.php", WEBMAIL_PLUGIN_DIR "untrusted.php", NULL },
 		{ "roundcube-store.php", WEBMAIL_PLUGIN_DIR "store.php", NULL },
 		{ "roundcube-gc-unit.conf", "/etc/systemd/system/roundcube-gc.service.d/roost.conf", NULL },

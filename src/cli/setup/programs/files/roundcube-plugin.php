@@ -1,8 +1,9 @@
 <?php
 // From `roost setup --webmail`: what Roundcube needs to work with Roost, and has no setting for. This file has the logins
-// and sessions, and data.php the contacts and settings.
+// and sessions, data.php the contacts and settings, and send-as.php the identities of other users.
 
 require_once __DIR__ . '/data.php';
+require_once __DIR__ . '/send-as.php';
 
 class roost extends rcube_plugin
 {
@@ -22,6 +23,7 @@ class roost extends rcube_plugin
         $this->add_hook('login_after', [$this, 'remember_address']);
         $this->add_hook('ready', [$this, 'check_new_address']);
         $this->add_hook('settings_actions', [$this, 'link_account_page']);
+        new roost_send_as($this);
         new roost_data($this);
     }
 

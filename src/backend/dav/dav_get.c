@@ -9,6 +9,16 @@ static const char *data_type_of(const struct collection *c)
 	return c->type == MAILBOX_CALENDAR ? ICAL_TYPE : VCARD_TYPE;
 }
 
+/* A converted card keeps its ETag, as in a report, because clients compare it with getetag. */
+static bool respond_with_data(struct dav_request *r, const struct collection *c)
+{
+	if (c->type == MAILBOX_ADDRESSBOOK) {
+		vcard_convert_for_accept(dav_field(r, "accept"), r->out);
+		dav_set_field(r, "Vary", BYTES_LIT("Accept"));
+	}
+	return dav_respond(r, 200, data_type_of(c));
+}
+
 bool dav_send_collection(struct dav_request *r, const struct collection *c)
 {
 	const struct bytes etag = bytes_of(arena_printf(r->arena, "%016llx", (unsigned long long)entry_hash(c->ctag)));
@@ -19,7 +29,7 @@ bool dav_send_collection(struct dav_request *r, const struct collection *c)
 		return false;
 	if (!dav_reserve(r, c->mailbox.bytes))
 		return dav_fail_for_room(r, c->mailbox.bytes);
-	return dav_export(r->task, c, r->out, &e) ? dav_respond(r, 200, data_type_of(c)) : dav_fail_with(r, &e);
+	return dav_export(r->task, c, r->out, &e) ? respond_with_data(r, c) : dav_fail_with(r, &e);
 }
 
 bool dav_find_resource(struct dav_request *r, struct resource **resource_r)
@@ -64,8 +74,7 @@ static bool send_resource(struct dav_request *r, const struct resource *found)
 	if (!dav_read_current(r->task, &r->collection, &current, r->out, &e))
 		return e.code == MAIL_EXPUNGED ? dav_fail(r, 404, NULL, "%s", e.why.what) : dav_fail_with(r, &e);
 	guest_alarms_show(r, current, r->out);
-	return (current == found || begin_resource_response(r, current)) &&
-	       dav_respond(r, 200, data_type_of(&r->collection));
+	return (current == found || begin_resource_response(r, current)) && respond_with_data(r, &r->collection);
 }
 
 bool dav_get(struct dav_request *r)

@@ -80,6 +80,20 @@ def test_multiget_answers_under_the_href_that_was_asked(ann):
     assert [entry.status for entry in found.values()][len(spellings):] == [404, 403, 403, 403]
 
 
+def test_get_converts_a_card_to_the_accepted_version(ann):
+    new = card("ADR:;;;Bonn;;;;;;;7;Rheinweg;;;;;;", version="4.0", n="García;Ana;;;Jr.;Márquez;Jr.")
+    old = card()
+    path, etag = ann.addressbook + "new.vcf", ann.put(ann.addressbook + "new.vcf", new).etag
+    ann.add(old)
+    for accept in "text/vcard;version=3.0", 'text/vcard; version="3.0", text/vcard', "text/vcard;version=4.0;q=0.5, TEXT/VCARD;q=0.55;version=3.0, */*":
+        r = ann.get(path, accept=accept)
+        assert {"VERSION:3.0", "N:García,Márquez;Ana;;;Jr.", "ADR:;;7 Rheinweg;Bonn;;;"} <= set(unfold(r.text))
+        assert (r.etag, r.fields["vary"]) == (etag, "Accept")
+    assert ann.get(ann.addressbook, accept="text/vcard;version=3.0").text == r.text + old
+    for accept in None, "*/*", "text/vcard", "text/vcard;version=2.1", "text/vcard;version=3.0;q=0", "text/vcard;version=3.0, text/vcard;version=4.0", ';=",;q=':
+        assert ann.get(path, accept=accept).text == new
+
+
 def test_a_fold_inside_a_character_is_repaired_in_xml(ann):
     path = ann.addressbook + "folded.vcf"
     assert ann.put(path, card(fn="Zoë").encode().replace(b"\xc3\xab", b"\xc3\r\n \xab")).status == 201

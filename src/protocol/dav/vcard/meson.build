@@ -7,6 +7,7 @@ layer_sources += files(
   'jscontact_values.c',
   'jscontact_write.c',
   'vcard.c',
+  'vcard_accept.c',
   'vcard_convert.c',
   'vcard_line.c',
   'vcard_query.c',

@@ -24,6 +24,9 @@ bool vcard_shape_read(const struct xml_node *address_data, const char *default_v
                       struct vcard_shape **shape_r, struct dav_refusal *refusal_r);
 void vcard_shape_write(const struct vcard_shape *shape, const struct vcomponent *card, struct buffer *to);
 
+/* Convert CARDS to the version that ACCEPT, the value of that field, prefers. Text that cannot be parsed is kept. */
+void vcard_convert_for_accept(struct bytes accept, struct buffer *cards);
+
 /* As ical_split(). A card gets a UID and an FN if it has none, and version 2.1 and other charsets become 3.0 in UTF-8.
  */
 bool vcard_split(struct bytes file, vfile_item_fn *fn, void *arg, struct fault *why);

@@ -266,6 +266,57 @@ void vcard_line_convert(struct vproperty *p, enum vcard_version to, struct arena
 	}
 }
 
+/* ---- the further fields of N and ADR (RFC 9554), for which readers of 3.0 refuse a card ---- */
+
+#define ADDRESS_FIELDS_IN_3 7
+#define NAME_FIELDS_IN_3 5
+#define FIELDS_IN_4 18
+
+/* The field of 3.0 for the further field NUMBER: the surname, the suffix or the street. */
+static size_t home_of_further_field(bool is_name, size_t number)
+{
+	if (!is_name)
+		return 2;
+	return number == NAME_FIELDS_IN_3 ? 0 : 4;
+}
+
+static bool fields_contain(const struct bytes *fields, size_t count, struct bytes value)
+{
+	for (size_t i = 0; i < count; i++) {
+		if (bytes_search(fields[i], value) < fields[i].n)
+			return true;
+	}
+	return false;
+}
+
+/* Writers should repeat each further value in one of the old fields. If they have not, it is added there. */
+static void fold_further_fields(struct vproperty *p, struct arena *a)
+{
+	const bool is_name = vcard_line_is(p, "N");
+	const size_t kept = is_name ? NAME_FIELDS_IN_3 : ADDRESS_FIELDS_IN_3;
+	struct bytes rest = p->value, fields[FIELDS_IN_4];
+	struct buffer value = { 0 };
+	size_t count = 0;
+
+	while (count < FIELDS_IN_4 && vobject_split(&rest, ';', &fields[count]))
+		count++;
+	if (count <= kept)
+		return;
+	for (size_t i = kept; i < count; i++) {
+		struct bytes *home = &fields[home_of_further_field(is_name, i)];
+		const char *separator = is_name ? "," : " ";
+
+		if (fields[i].n == 0 || fields_contain(fields, kept, fields[i]))
+			continue;
+		*home = bytes_of(arena_printf(a, "%.*s%s%.*s", BYTES_FMT(*home), home->n > 0 ? separator : "",
+		                              BYTES_FMT(fields[i])));
+	}
+	for (size_t i = 0; i < kept; i++)
+		buffer_addf(&value, "%s%.*s", i > 0 ? ";" : "", BYTES_FMT(fields[i]));
+	vproperty_set_parameter(p, "JSCOMPS", BYTES_NONE, a); /* it refers to the fields by their numbers */
+	vproperty_set_value(p, vcard_keep(&value, a));
+}
+
 struct bytes vcard_derive_name(const struct vcomponent *card, struct arena *a)
 {
 	static const char *const others[] = { "ORG", "NICKNAME", "EMAIL", "TEL" };
@@ -298,6 +349,8 @@ void vcard_convert(struct vcomponent *card, enum vcard_version to, struct arena 
 		vcard_line_decode(p, from, a);
 		if (from != to)
 			vcard_line_convert(p, to, a);
+		if (from == VCARD_4 && to == VCARD_3 && vcard_line_is(p, "N ADR"))
+			fold_further_fields(p, a);
 	}
 	if (from != to || vobject_property(card, "VERSION") == NULL)
 		(void)vobject_set(card, "VERSION", bytes_of(to == VCARD_4 ? "4.0" : "3.0"), a);

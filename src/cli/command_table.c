@@ -70,9 +70,9 @@ static const struct cli_command *const user_commands[] = {
 };
 
 extern const struct cli_command
-	roost_alias, roost_alias_add, roost_alias_remove, roost_alias_delete, roost_alias_list, roost_alias_show;
+	roost_alias, roost_alias_add, roost_alias_set, roost_alias_remove, roost_alias_delete, roost_alias_list, roost_alias_show;
 static const struct cli_command *const address_commands[] = {
-	&roost_alias, &roost_alias_add, &roost_alias_remove, &roost_alias_delete, &roost_alias_list, &roost_alias_show,
+	&roost_alias, &roost_alias_add, &roost_alias_set, &roost_alias_remove, &roost_alias_delete, &roost_alias_list, &roost_alias_show,
 	NULL
 };
 

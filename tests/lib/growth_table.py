@@ -150,7 +150,7 @@ SHARING = """
     roost acl remove b$n@big.example group:team@big.example
     roost <group delete team@big.example|folder delete b$n@big.example>
     roost import-site --virtual $dir/virtual
-    roost alias <add x@big.example $filler x@far.example|show x@big.example|list --user $filler|remove x@big.example $filler|delete x@big.example>
+    roost alias <add x@big.example $filler x@far.example|show x@big.example|set x@big.example --hidden|list --user $filler|remove x@big.example $filler|delete x@big.example>
     POST /folders {"name": "c$n@big.example", "server": "backenda"}
     PUT /folders/c$n@big.example/read-state {"read_state": "shared"}
     GET /folders/c$n@big.example/read-state
@@ -167,6 +167,7 @@ SHARING = """
     POST /aliases {"address": "x@big.example", "forwards": ["x@far.example"]}
     POST /aliases/x@big.example/targets {"targets": ["$filler"]}
     GET /aliases/x@big.example
+    PATCH /aliases/x@big.example {"hidden": true}
     DELETE /aliases/x@big.example</targets/$filler|>
 """
 

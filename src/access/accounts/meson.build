@@ -16,6 +16,7 @@ layer_sources += files(
   'backup_round.c',
   'backup_test.c',
   'change.c',
+  'colleagues.c',
   'confirmed_time.c',
   'crash_records.c',
   'domain.c',

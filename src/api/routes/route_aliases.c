@@ -5,6 +5,7 @@
 #include "alias_target.h"
 #include "api_names.h"
 #include "cluster_common.h"
+#include "colleagues.h"
 #include "folder_names.h"
 #include "route_values.h"
 
@@ -64,7 +65,8 @@ static json_t *describe_alias(struct api_call *call, const char *key)
 		for (size_t i = 0; (value = alias_target_at(record, kind, i)) != NULL; i++)
 			(void)json_array_append_new(targets, describe_target(call, kind, value));
 	}
-	return json_pack("{s:s s:o}", "address", key, "targets", targets);
+	return json_pack("{s:s s:o s:b}", "address", key, "targets", targets, "hidden",
+	                 json_get_flag(record, COLLEAGUES_HIDDEN));
 }
 
 struct alias_collection {
@@ -149,6 +151,8 @@ static json_t *add_targets_to(struct api_call *call, const char *key)
 		json_decref(operands);
 		return NULL;
 	}
+	if (route_is_true(call, "hidden"))
+		(void)json_array_append_new(options, json_string("--hidden"));
 	if (!route_succeeded(api_run_with(call, "alias add", options, operands, NULL)))
 		return NULL;
 	return alias_exists(call, key) ? describe_alias(call, key) : route_fail_stale(call);
@@ -164,6 +168,16 @@ static json_t *post_alias(struct api_call *call)
 	if (address_account(call->registry, call->config, bytes_of(key), &user))
 		return api_fail(call, 409, "%s is the address of a user", key);
 	return add_targets_to(call, key);
+}
+
+static json_t *patch_alias(struct api_call *call)
+{
+	const char *key = api_text(call, "alias");
+	const char *command = route_is_true(call, "hidden") ? "alias set --hidden" : "alias set --no-hidden";
+
+	if (route_has(call, "hidden") && !route_succeeded(api_run(call, command, key, NULL)))
+		return NULL;
+	return alias_exists(call, key) ? describe_alias(call, key) : route_fail_stale(call);
 }
 
 static json_t *post_targets(struct api_call *call)
@@ -186,9 +200,11 @@ static json_t *delete_target(struct api_call *call)
 
 /* clang-format off */
 #define ALIAS_TYPE \
-	"{address:string targets:[{kind:'user'|'alias'|'folder'|'forward'|'group'|'domain' target:string|null deleted:boolean}]}"
+	"{address:string targets:[{kind:'user'|'alias'|'folder'|'forward'|'group'|'domain' target:string|null deleted:boolean}] " \
+	"hidden:boolean}"
 #define ALIAS_HELP "`local@domain`, `local` for every domain, or `@domain` for a catch-all or an alias domain."
 #define INPUT_ALIAS { "alias", .help = ALIAS_HELP, .resolve = existing_alias, .as = API_OPERAND }
+#define INPUT_HIDDEN_ALIAS { "hidden", "boolean", .help = "Whether the alias is left out of the domain's address book." }
 #define INPUTS_OF_TARGETS \
 	{ "targets", "[string]", .help = "Users, other aliases, `group:NAME`, addresses at other sites, or `@domain` for an alias domain." }, \
 	{ "folders", "[string]", .help = "Shared folders.", .resolve = folder_any }, \
@@ -207,7 +223,7 @@ const struct api_route aliases_routes[] = {
 	{ "POST", "/aliases", "createAlias", "Create an alias", .description = TARGETS_HELP,
 	  .scope = "aliases", .role = API_DOMAIN_ADMIN,
 	  .inputs = API_INPUTS({ "address", .help = ALIAS_HELP, .flags = API_REQUIRED, .resolve = any_alias },
-		INPUTS_OF_TARGETS),
+		INPUTS_OF_TARGETS, INPUT_HIDDEN_ALIAS),
 	  .result = ALIAS_TYPE, .status = 201,
 	  .command = "alias add", .handle = post_alias },
 	{ "GET", "/aliases/{alias}", "getAlias", "Show an alias",
@@ -216,6 +232,11 @@ const struct api_route aliases_routes[] = {
 	  .inputs = API_INPUTS(INPUT_ALIAS),
 	  .result = ALIAS_TYPE,
 	  .command = "alias show", .handle = get_alias },
+	{ "PATCH", "/aliases/{alias}", "updateAlias", "Hide an alias in the domain's address book, or show it",
+	  .scope = "aliases", .role = API_DOMAIN_ADMIN,
+	  .inputs = API_INPUTS(INPUT_ALIAS, INPUT_HIDDEN_ALIAS),
+	  .result = ALIAS_TYPE,
+	  .command = "alias set", .handle = patch_alias },
 	{ "DELETE", "/aliases/{alias}", "deleteAlias", "Delete an alias",
 	  .scope = "aliases", .role = API_DOMAIN_ADMIN,
 	  .inputs = API_INPUTS(INPUT_ALIAS),

@@ -4,6 +4,7 @@
 #include "address.h"
 #include "api_names.h"
 #include "cluster_common.h"
+#include "colleagues.h"
 #include "domain_edit.h"
 #include "domain_limits.h"
 #include "quota_size.h"
@@ -42,7 +43,7 @@ static json_t *describe_domain(struct api_call *call, const char *name)
 
 	domain_quota_figures(call->registry, bytes_of(name), &used_kb, &quota_kb);
 	/* clang-format off */
-	return json_pack("{s:s s:s s:b s:o s:o s:o s:o s:o s:o s:o s:o s:o s:b}",
+	return json_pack("{s:s s:s s:b s:o s:o s:o s:o s:o s:o s:o s:o s:o s:b s:b}",
 		"name", name,
 		"state", domain_state_name(domain_state_of(record)),
 		"default", domain_is_same(bytes_of(config_string(call->config, "defaultdomain")), bytes_of(name)),
@@ -55,6 +56,7 @@ static json_t *describe_domain(struct api_call *call, const char *name)
 		"user_quota", route_bytes_of_kb(json_object_get(record, "user_quota_kb")),
 		"server", route_text_or_null(bytes_of(json_get_text(record, "server"))),
 		"admins", admins_of_domain(call, name, json_object_get(record, "admins")),
+		"address_book", json_get_flag(record, COLLEAGUES_ENABLED),
 		"has_postmaster", address_has_postmaster(call->registry, call->config, bytes_of(name)));
 	/* clang-format on */
 }
@@ -111,6 +113,10 @@ static json_t *domain_options(struct api_call *call)
 	route_add_option(options, "--server", removes_server ? "none" : api_text(call, "server"));
 	add_count_option(options, "--max-users", json_object_get(call->input, "max_users"));
 	add_count_option(options, "--max-aliases", json_object_get(call->input, "max_aliases"));
+	if (route_has(call, "address_book"))
+		(void)json_array_append_new(options,
+		                            json_string(route_is_true(call, "address_book") ? "--address-book"
+		                                                                            : "--no-address-book"));
 	return options;
 }
 
@@ -188,14 +194,15 @@ static json_t *delete_domain_admin(struct api_call *call)
 #define DOMAIN_TYPE \
 	"{name:string default:boolean quota:integer|null used:integer|null user_quota:integer|null server:string|null " \
 	"state:'active'|'suspended'|'deleting' max_users:integer|null users:integer|null max_aliases:integer|null " \
-	"aliases:integer|null admins:[string] has_postmaster:boolean admins_keep_names?:boolean}"
+	"aliases:integer|null admins:[string] address_book:boolean has_postmaster:boolean admins_keep_names?:boolean}"
 #define INPUT_DOMAIN { "domain", .help = "The domain's name.", .resolve = api_domain, .as = API_OPERAND }
-#define INPUTS_OF_DOMAIN \
-	{ "quota", SIZE_TYPE, .help = "The limit for all mail of the domain. " SIZE_HELP ". Null removes it." }, \
-	{ "user_quota", SIZE_TYPE, .help = "The quota of the domain's new users. " SIZE_HELP ". Null removes it." }, \
-	{ "max_users", "integer|null", .help = "The limit on the number of users and rooms. Null removes it." }, \
-	{ "max_aliases", "integer|null", .help = "The limit on the number of aliases. Null removes it." }, \
-	{ "server", "string|null", .help = "The server of the domain's new users. Null stands for any." }
+#define INPUTS_OF_DOMAIN(of_limits) \
+	{ "quota", SIZE_TYPE, .flags = of_limits, .help = "The limit for all mail of the domain. " SIZE_HELP ". Null removes it." }, \
+	{ "user_quota", SIZE_TYPE, .flags = of_limits, .help = "The quota of the domain's new users. " SIZE_HELP ". Null removes it." }, \
+	{ "max_users", "integer|null", .flags = of_limits, .help = "The limit on the number of users and rooms. Null removes it." }, \
+	{ "max_aliases", "integer|null", .flags = of_limits, .help = "The limit on the number of aliases. Null removes it." }, \
+	{ "server", "string|null", .flags = of_limits, .help = "The server of the domain's new users. Null stands for any." }, \
+	{ "address_book", "boolean", .help = "Whether its users have a read-only address book of each other and its aliases." }
 
 const struct api_route domains_routes[] = {
 	{ "GET", "/domains", "listDomains", "List the domains",
@@ -207,7 +214,7 @@ const struct api_route domains_routes[] = {
 	  .inputs = API_INPUTS(
 		{ "name", .help = "The domain's name. It is stored in its ASCII form.", .flags = API_REQUIRED,
 		  .resolve = any_domain },
-		INPUTS_OF_DOMAIN),
+		INPUTS_OF_DOMAIN(0)),
 	  .result = DOMAIN_TYPE, .status = 201,
 	  .command = "domain create", .handle = post_domain },
 	{ "GET", "/domains/{domain}", "getDomain", "Show a domain",
@@ -217,9 +224,9 @@ const struct api_route domains_routes[] = {
 	  .inputs = API_INPUTS(INPUT_DOMAIN),
 	  .result = DOMAIN_TYPE,
 	  .command = "domain show", .handle = get_domain },
-	{ "PATCH", "/domains/{domain}", "updateDomain", "Change a domain's limits or defaults",
-	  .scope = "domains",
-	  .inputs = API_INPUTS(INPUT_DOMAIN, INPUTS_OF_DOMAIN),
+	{ "PATCH", "/domains/{domain}", "updateDomain", "Change a domain's settings",
+	  .scope = "domains", .role = API_DOMAIN_ADMIN,
+	  .inputs = API_INPUTS(INPUT_DOMAIN, INPUTS_OF_DOMAIN(API_CLUSTER_ONLY)),
 	  .result = DOMAIN_TYPE,
 	  .command = "domain set", .handle = patch_domain },
 	{ "DELETE", "/domains/{domain}", "deleteDomain", "Remove a domain that has no content",

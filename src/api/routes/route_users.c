@@ -157,6 +157,7 @@ const struct api_route users_routes[] = {
 	  .inputs = API_INPUTS(INPUT_USER(user_unless_retried), INPUTS_OF_LOGIN,
 		{ "display_name", "string|null", .help = "The user's full name. Null removes it." },
 		INPUT_ROOM,
+		{ "hidden", "boolean", .help = "Whether the user is left out of the domain's address book." },
 		{ "disabled", "boolean", .help = "Refuse the user's logins, and end their sessions." },
 		{ "held", "boolean", .help = "False accepts a login that was restored from a backup." },
 		{ "quota", SIZE_TYPE, .help = "The limit for the user's mail. " SIZE_HELP ". Null removes it." },

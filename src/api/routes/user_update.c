@@ -111,6 +111,12 @@ static json_t *update_room(const struct user_update *u)
 	               NULL);
 }
 
+static json_t *update_hidden(const struct user_update *u)
+{
+	return api_run(u->call, route_is_true(u->call, "hidden") ? "user set --hidden" : "user set --no-hidden",
+	               u->user, NULL);
+}
+
 static json_t *update_password(const struct user_update *u)
 {
 	return api_run_with(u->call, "user passwd --hash", NULL, json_pack("[s]", u->user), u->hash);
@@ -139,6 +145,7 @@ static bool apply_update(const struct user_update *u)
 		json_t *(*run)(const struct user_update *u);
 	} steps[] = {
 		{ "disabled", disables, update_disabled },
+		{ "hidden", route_has(call, "hidden"), update_hidden },
 		{ "quota", u->quota != NULL, update_quota },
 		{ "display_name", route_has(call, "display_name"), update_display_name },
 		{ "room", route_has(call, "room"), update_room },

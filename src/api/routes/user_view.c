@@ -4,6 +4,7 @@
 #include "account_login.h"
 #include "address.h"
 #include "change.h"
+#include "colleagues.h"
 #include "domain.h"
 #include "guess_counts.h"
 #include "route_values.h"
@@ -85,6 +86,7 @@ json_t *user_view_detail(struct api_call *call, const char *name)
 	(void)json_object_set_new(user, "domain_admin", json_boolean(user_is_domain_admin(call, a.name)));
 	(void)json_object_set_new(user, "domain_suspended",
 	                          json_boolean(!domain_check_active(call->registry, bytes_of(a.name), NULL)));
+	(void)json_object_set_new(user, "hidden", json_boolean(json_get_flag(a.record, COLLEAGUES_HIDDEN)));
 	guesses = guess_counts_published(call->registry, guess_name_digest(call->config, bytes_of(name)));
 	(void)json_object_set_new(user, "wrong_passwords", json_integer((json_int_t)guesses));
 	(void)json_object_set_new(user, "aliases", aliases.list);

@@ -10,7 +10,7 @@
 	"server:string|null disabled:boolean locked:boolean held:boolean room:boolean created:time|null"
 #define USER_DETAIL \
 	"{" USER_MEMBERS " login:string|null admin:boolean domain_admin:boolean aliases:[string] quota?:integer|null " \
-	"domain_suspended:boolean wrong_passwords:integer used?:integer|null problem?:string}"
+	"domain_suspended:boolean hidden:boolean wrong_passwords:integer used?:integer|null problem?:string}"
 
 /* USER_MEMBERS for A. */
 json_t *user_view_summary(struct api_call *call, const struct account *a);

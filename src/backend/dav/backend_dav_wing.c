@@ -3,6 +3,7 @@
 #include "backend_wing.h"
 #include "background.h"
 #include "calendar_jobs.h"
+#include "colleague_book.h"
 #include "dav_handlers.h"
 #include "imported_resource.h"
 #include "lists.h"
@@ -24,12 +25,14 @@ static const struct call_handler *const dav_call_tables[] = { dav_calls, NULL };
 static void begin_dav(struct backend *b)
 {
 	b->address_cache = address_cache_new();
+	colleague_books_start();
 }
 
 static void close_dav(struct backend *b)
 {
 	if (b->address_cache != NULL)
 		address_cache_free(&b->address_cache);
+	colleague_books_close();
 }
 
 static struct bytes find_book_member(const void *addresses, struct bytes value)

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "calendar_jobs.h"
+#include "colleague_book.h"
 #include "dav_handlers.h"
 #include "scheduling.h"
 #include "dav_manage.h"
@@ -44,11 +45,30 @@ static bool find_provided(struct dav_request *r, struct mail_error *e)
 	       collection_find(r->task, t->mailbox, &r->collection, e);
 }
 
+static bool changes_colleagues(const struct dav_request *r)
+{
+	if (dav_target_is_colleagues(&r->head.destination))
+		return true;
+	return dav_target_is_colleagues(&r->head.target) && !is_method(r, "GET HEAD PROPFIND REPORT COPY");
+}
+
+static bool find_colleagues(struct dav_request *r)
+{
+	struct mail_error e;
+
+	r->has_collection = colleague_book_find(r->task, r->call->root, &r->collection, &e);
+	return r->has_collection || dav_fail_with(r, &e);
+}
+
 static bool find_target(struct dav_request *r)
 {
 	const struct dav_target *t = &r->head.target;
 	struct mail_error e;
 
+	if (changes_colleagues(r))
+		return dav_fail(r, 403, "<D:need-privileges/>", COLLEAGUE_BOOK_REFUSAL);
+	if (dav_target_is_colleagues(t))
+		return find_colleagues(r);
 	if (!find_provided(r, &e)) {
 		if (e.code != MAIL_NO_MAILBOX)
 			return dav_fail_with(r, &e);

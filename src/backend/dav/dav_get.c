@@ -56,7 +56,8 @@ static bool begin_resource_response(struct dav_request *r, const struct resource
 	state = dav_state_of(&r->collection, &seen);
 	(void)json_object_clear(r->fields);
 	utc_text(state.modified, UTC_IN_HTTP, modified);
-	dav_set_field(r, "Last-Modified", bytes_of(modified));
+	if (resource->text == NULL)
+		dav_set_field(r, "Last-Modified", bytes_of(modified));
 	dav_set_tag(r, "ETag", state.etag);
 	dav_set_tag(r, "Schedule-Tag", state.schedule_tag);
 	return dav_check_state(r, &state);

@@ -87,7 +87,7 @@ static bool refresh_sync_token(struct dav_request *r)
 	struct collection now;
 	struct mail_error e;
 
-	if (!r->has_collection || dav_field(r, "if").n == 0)
+	if (!r->has_collection || r->collection.colleagues != NULL || dav_field(r, "if").n == 0)
 		return true;
 	if (!collection_find(r->task, r->head.target.mailbox, &now, &e))
 		return dav_fail_with(r, &e);

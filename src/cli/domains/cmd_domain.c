@@ -5,6 +5,7 @@
 #include "account_ending.h"
 #include "address.h"
 #include "cluster.h"
+#include "colleagues.h"
 #include "command.h"
 #include "daemon_features.h"
 #include "dkim_material.h"
@@ -157,6 +158,18 @@ static bool check_not_deleting(const struct domain_command *c, struct registry_t
 	                 BYTES_FMT(c->domain));
 }
 
+static bool sets_address_book(const struct args *a)
+{
+	return args_has(a, "--address-book") || args_has(a, "--no-address-book");
+}
+
+/* A master of an earlier release would not list the book, so clients would lose it in a failover. */
+static bool check_may_have_address_book(const struct domain_command *c, struct fault *why)
+{
+	return domain_check_virtual(c->config, "a domain's address book", why) &&
+	       daemon_features_check(c->config, NAMING_KNOWS_COLLEAGUES, "a domain can have an address book", why);
+}
+
 static bool edit_settings(struct domain_command *c, struct registry_txn *t, struct fault *why)
 {
 	const struct args *a = c->args;
@@ -170,6 +183,8 @@ static bool edit_settings(struct domain_command *c, struct registry_txn *t, stru
 		registry_set_number(record, "user_quota_kb", user_kb == QUOTA_NONE ? 0 : user_kb);
 	if (args_has(a, "--server"))
 		registry_set_text(record, "server", buffer_bytes(&c->server));
+	if (sets_address_book(a))
+		registry_set_flag(record, COLLEAGUES_ENABLED, args_has(a, "--address-book"));
 	edit_domain_limits(c, t);
 	return !args_has(a, "--quota") || domain_edit_quota(t, c->config, c->domain, args_number(a, "--quota", 0), why);
 }
@@ -356,6 +371,9 @@ static bool show_domain(void *arg, struct registry_txn *t, struct fault *why)
 	printer_field(c->args->out, "server", cell_str(f.server));
 	if (f.server != NULL)
 		printer_text(c->args->out, "server of new users: %s\n", f.server);
+	printer_field(c->args->out, "address_book", cell_bool(json_get_flag(record, COLLEAGUES_ENABLED)));
+	if (json_get_flag(record, COLLEAGUES_ENABLED))
+		printer_text(c->args->out, "address book: its users see each other\n");
 	print_domain_restrictions(c, t, domain_state_of(record));
 	print_admins(c, t, json_object_get(record, "admins"));
 	return true;
@@ -390,10 +408,13 @@ static void warn_about_appointment(const struct domain_command *c)
 
 static bool apply_to_domain(struct domain_command *c, registry_update_fn *fn, struct fault *why)
 {
-	const bool sets_limit = (fn == create_domain || fn == set_domain) && sets_domain_limit(c->args);
+	const bool has_settings = fn == create_domain || fn == set_domain;
+	const bool sets_limit = has_settings && sets_domain_limit(c->args);
 
 	if ((sets_limit && !check_may_restrict(c, "limited", why)) ||
 	    (fn == suspend_domain && !check_may_restrict(c, "suspended", why)))
+		return false;
+	if (has_settings && args_has(c->args, "--address-book") && !check_may_have_address_book(c, why))
 		return false;
 	return registry_remote_once(c->config, fn, c, why) &&
 	       (!sets_limit || registry_remote_once(c->config, recount_domain, c, why));
@@ -450,7 +471,8 @@ static bool check_domain_set(const struct args *a, struct fault *why)
 {
 	return args_has(a, "--quota") || args_has(a, "--user-quota") || args_has(a, "--server") ||
 	       args_has(a, "--add-admin") || args_has(a, "--remove-admin") || args_has(a, "--max-users") ||
-	       args_has(a, "--max-aliases") || fault_set(why, FAULT_CLIENT, "give at least one setting");
+	       args_has(a, "--max-aliases") || sets_address_book(a) ||
+	       fault_set(why, FAULT_CLIENT, "give at least one setting");
 }
 
 /* clang-format off */
@@ -464,7 +486,9 @@ static bool check_domain_set(const struct args *a, struct fault *why)
 	{ .name = "--max-aliases", .value = "COUNT", .parse = parse_domain_limit, .expects = "a number, or none", \
 	  .help = "Limit the number of its aliases. `none` removes the limit." }, \
 	{ .name = "--server", .value = "SERVER", .flags = OPTION_NOT_EMPTY, \
-	  .help = "The server on which `roost user create` places them, or `none`." }
+	  .help = "The server on which `roost user create` places them, or `none`." }, \
+	{ .name = "--address-book", .help = "Give its users a read-only address book of each other and its aliases." }, \
+	{ .name = "--no-address-book", .excludes = "--address-book", .help = "Remove that book. This is the default." }
 
 const struct cli_command roost_domain = {
 	.name = "domain",
@@ -490,7 +514,7 @@ const struct cli_command roost_domain_create = {
 
 const struct cli_command roost_domain_set = {
 	.name = "domain set",
-	.summary = "Change a domain's limits, defaults or administrators",
+	.summary = "Change a domain's settings or administrators",
 	.operands = "DOMAIN",
 	.description = "Changes the given settings of DOMAIN, and keeps the others. "
 	               "A user who becomes an administrator, or ceases to be one, is disconnected.",

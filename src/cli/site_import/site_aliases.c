@@ -7,6 +7,7 @@
 
 #include "alias_edit.h"
 #include "alias_target.h"
+#include "colleagues.h"
 #include "domain.h"
 
 /* An update changes one record of the index for each target. After all removals it has room for an addition, so the
@@ -92,6 +93,7 @@ static bool replace_site_targets(const struct site_item *item, struct registry_t
 	struct address_targets present = { .arena = scratch }, wanted = { .arena = scratch },
 			       added = { .arena = scratch };
 	const struct bytes name = bytes_of(item->name);
+	const bool is_hidden = json_get_flag(registry_get(t, ALIAS_RECORDS, name), COLLEAGUES_HIDDEN);
 	size_t changes = 0;
 
 	read_present_targets(item, t, &present);
@@ -107,7 +109,11 @@ static bool replace_site_targets(const struct site_item *item, struct registry_t
 		if (!has_site_target(&present, &wanted.at[i]))
 			address_targets_add(&added, wanted.at[i]);
 	}
-	return alias_add(t, item->run->config, name, added.at, added.count, why);
+	if (!alias_add(t, item->run->config, name, added.at, added.count, why))
+		return false;
+	/* Removing the last of the old targets has deleted the record. */
+	registry_set_flag(registry_edit(t, ALIAS_RECORDS, name), COLLEAGUES_HIDDEN, is_hidden);
+	return true;
 }
 
 static bool store_site_alias(const struct site_item *item, struct registry_txn *t, struct fault *why)

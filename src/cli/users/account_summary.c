@@ -6,6 +6,7 @@
 #include "account_login.h"
 #include "account_rules.h"
 #include "address.h"
+#include "colleagues.h"
 #include "domain.h"
 #include "factors.h"
 #include "guess_counts.h"
@@ -168,6 +169,9 @@ static bool print_summary(void *arg, struct registry_txn *t, struct fault *why)
 	printer_field(s->out, "room", cell_bool(account_is_room(&a)));
 	if (account_is_room(&a))
 		printer_text(s->out, "room: accepts invitations while it is free\n");
+	printer_field(s->out, "hidden", cell_bool(json_get_flag(a.record, COLLEAGUES_HIDDEN)));
+	if (json_get_flag(a.record, COLLEAGUES_HIDDEN))
+		printer_text(s->out, "hidden: not in the domain's address book\n");
 	print_login(s, t, &a);
 	print_app_password_count(account_summary_count_app_passwords(t, &a), s->out);
 	account_summary_print_factors(account_summary_count_factors(t, s->config, &a), s->out);

@@ -1,10 +1,11 @@
-/* cmd_alias.c - `roost alias add`, `remove` and `delete`. */
+/* cmd_alias.c - `roost alias add`, `set`, `remove` and `delete`. */
 #include <stdio.h>
 #include <string.h>
 
 #include "alias_edit.h"
 #include "alias_target.h"
 #include "cluster.h"
+#include "colleagues.h"
 #include "command.h"
 #include "group.h"
 #include "names.h"
@@ -185,7 +186,11 @@ static bool add_alias_targets(void *arg, struct registry_txn *t, struct fault *w
 		if (!find_target(c, t, c->args->operands[i], &c->targets[c->count++], why))
 			return false;
 	}
-	return alias_add(t, c->args->config, c->name, c->targets, c->count, why);
+	if (!alias_add(t, c->args->config, c->name, c->targets, c->count, why))
+		return false;
+	if (args_has(c->args, "--hidden"))
+		registry_set_flag(registry_edit(t, ALIAS_RECORDS, c->name), COLLEAGUES_HIDDEN, true);
+	return true;
 }
 
 /* A deleted account no longer has its name, so the name is looked for among the targets. */
@@ -334,6 +339,38 @@ static bool run_alias_delete(const struct args *a, struct fault *why)
 	return change_alias(a, delete_alias, why);
 }
 
+static bool store_alias_settings(void *arg, struct registry_txn *t, struct fault *why)
+{
+	const struct alias_change *c = arg;
+
+	if (registry_get(t, ALIAS_RECORDS, c->name) == NULL)
+		return no_such_alias(c, why);
+	registry_set_flag(registry_edit(t, ALIAS_RECORDS, c->name), COLLEAGUES_HIDDEN, args_has(c->args, "--hidden"));
+	return true;
+}
+
+static bool run_alias_set(const struct args *a, struct fault *why)
+{
+	struct alias_change c = { .args = a, .name = address_key(a->config, bytes_of(a->operands[0]), a->arena) };
+	const bool is_hidden = args_has(a, "--hidden");
+
+	if (!alias_check_name(bytes_of(a->operands[0]), why))
+		return false;
+	if (!registry_remote_once(a->config, store_alias_settings, &c, why))
+		return false;
+	printer_field(a->out, "alias", cell_text(c.name));
+	printer_field(a->out, "hidden", cell_bool(is_hidden));
+	printer_text(a->out, "%.*s is %s in the domain's address book\n", BYTES_FMT(c.name),
+	             is_hidden ? "hidden" : "not hidden");
+	return true;
+}
+
+static bool check_alias_settings(const struct args *a, struct fault *why)
+{
+	return args_has(a, "--hidden") || args_has(a, "--no-hidden") ||
+	       fault_set(why, FAULT_CLIENT, "give --hidden or --no-hidden");
+}
+
 static bool check_target_count(const struct args *a, struct fault *why)
 {
 	size_t count = a->count - 1;
@@ -352,6 +389,7 @@ static bool check_target_count(const struct args *a, struct fault *why)
 	  .help = "The target is this shared folder." }, \
 	{ .name = "--forward", .value = "ADDRESS", .flags = OPTION_REPEATS | OPTION_NOT_EMPTY, \
 	  .help = "The target is this outside address, even if it is in one of the site's domains." }
+#define OPTION_HIDDEN_ALIAS { .name = "--hidden", .help = "Leave the alias out of the domain's address book." }
 
 const struct cli_command roost_alias = {
 	.name = "alias",
@@ -376,11 +414,26 @@ const struct cli_command roost_alias_add = {
 	           "roost alias add postmaster fred\n"
 	           "roost alias add @example.com @example.org\n"
 	           "roost alias add @example.org fred",
-	.options = OPTIONS(TARGET_OPTIONS, OPTION_JSON, OPTION_CLUSTER),
+	.options = OPTIONS(TARGET_OPTIONS, OPTION_HIDDEN_ALIAS, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.effect = COMMAND_CHANGES,
 	.check = check_target_count,
 	.run = run_alias_add,
+};
+
+const struct cli_command roost_alias_set = {
+	.name = "alias set",
+	.summary = "Hide an alias in the domain's address book, or show it",
+	.operands = "ALIAS",
+	.description = "A hidden alias still receives mail.",
+	.example = "roost alias set payroll@example.org --hidden",
+	.options = OPTIONS(OPTION_HIDDEN_ALIAS,
+		{ .name = "--no-hidden", .excludes = "--hidden", .help = "Show it there again." },
+		OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
+	.check = check_alias_settings,
+	.run = run_alias_set,
 };
 
 const struct cli_command roost_alias_remove = {

@@ -1,17 +1,15 @@
 /* cmd_alias_list.c - `roost alias list` and `show`. */
 #include "alias_target.h"
+#include "colleagues.h"
 #include "command.h"
 #include "record_labels.h"
 #include "registry_remote.h"
 
 static const struct table_column alias_columns[] = {
-	{ "alias", "ALIAS", -32, false },
-	{ "kind", "KIND", -7, true },
-	{ "target", NULL, 0, false },
-	{ "deleted", NULL, 0, false },
-	{ "account", NULL, 0, false },
-	{ NULL, "TARGET", 0, true },
-	{ 0 },
+	{ "alias", "ALIAS", -32, false }, { "kind", "KIND", -7, true },
+	{ "target", NULL, 0, false },     { "deleted", NULL, 0, false },
+	{ "account", NULL, 0, false },    { "hidden", NULL, 0, false },
+	{ NULL, "TARGET", 0, true },      { 0 },
 };
 
 struct alias_listing {
@@ -21,16 +19,19 @@ struct alias_listing {
 	const char *account; /* the id whose aliases are listed; NULL: all */
 };
 
-static void print_alias_target(struct alias_listing *l, struct bytes alias, enum target_kind kind, struct bytes value)
+static void print_alias_target(struct alias_listing *l, struct bytes alias, bool is_hidden, enum target_kind kind,
+                               struct bytes value)
 {
 	struct buffer target = { 0 };
 	const bool is_deleted = !alias_target_name(l->t, l->args->config, kind, value, &target);
 	const size_t length = target.n;
 
 	buffer_add_str(&target, is_deleted ? " (deleted)" : "");
+	buffer_add_str(&target, is_hidden ? " (hidden alias)" : "");
 	PRINTER_ROW(l->args->out, cell_text(alias), cell_str(alias_target_kind(kind)),
 	            cell_text(bytes_make(target.p, length)), cell_bool(is_deleted),
-	            kind == TARGET_ACCOUNT ? cell_text(value) : cell_str(NULL), cell_text(buffer_bytes(&target)));
+	            kind == TARGET_ACCOUNT ? cell_text(value) : cell_str(NULL), cell_bool(is_hidden),
+	            cell_text(buffer_bytes(&target)));
 	buffer_fini(&target);
 }
 
@@ -40,7 +41,7 @@ static void print_alias(struct alias_listing *l, struct bytes name, const json_t
 		const char *value;
 
 		for (size_t i = 0; (value = alias_target_at(record, kind, i)) != NULL; i++)
-			print_alias_target(l, name, kind, bytes_of(value));
+			print_alias_target(l, name, json_get_flag(record, COLLEAGUES_HIDDEN), kind, bytes_of(value));
 	}
 }
 

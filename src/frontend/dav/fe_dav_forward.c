@@ -25,7 +25,9 @@ static bool is_at_this_site(const struct fe_dav_request *r, struct bytes url)
 
 bool fe_dav_check_new_name(struct fe_dav_request *r, const struct dav_target *t)
 {
-	return t->level != DAV_COLLECTION || !t->is_in_guest_home ||
+	const bool has_dot = t->is_in_guest_home || dav_target_is_colleagues(t);
+
+	return t->level != DAV_COLLECTION || !has_dot ||
 	       fe_dav_fail(r, 403,
 	                   t->type == MAILBOX_CALENDAR ? "<C:calendar-collection-location-ok/>"
 	                                               : "<A:addressbook-collection-location-ok/>",

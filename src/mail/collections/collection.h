@@ -24,6 +24,8 @@ struct collection {
 	acl_rights_t rights; /* of the task's user, with Cyrus's digits. The owner has all */
 	bool is_own;
 	struct bytes sync_token, ctag;
+	/* Set only for the book of colleague_book.h, which has no mailbox. It can be read, but not changed. */
+	const struct colleague_cards *colleagues;
 };
 
 /* Look up a home or a collection, whatever the user's rights are. It does not load the index. Errors: NO_MAILBOX;
@@ -86,6 +88,7 @@ struct resource {
 	uint64_t request;       /* as in struct resource_put */
 	struct message message; /* its internal date is the time of the last change */
 	uint32_t data_offset;
+	const uint8_t *text; /* the data of a colleague's card, which has no message and no date; otherwise NULL */
 };
 
 struct resource_list {
@@ -101,7 +104,8 @@ bool collection_resource_with_uid(struct mail_task *t, const struct collection *
 /* The resources with COUNT NAMES, in that order; a missing one has an empty name. */
 bool collection_named_resources(struct mail_task *t, const struct collection *c, const struct bytes *names,
                                 size_t count, struct resource_list *list_r, struct mail_error *e);
-/* All resources, oldest first; or those whose facts allow an instance within RANGE, unless that is NULL. */
+/* All resources, oldest first; or those whose facts allow an instance within RANGE, unless that is NULL. The
+ * caller must not change them. */
 bool collection_resources(struct mail_task *t, const struct collection *c, const struct ical_range *range,
                           struct resource_list *list_r, struct mail_error *e);
 /* Append the data of R. Errors: EXPUNGED, if it has been removed since and is not kept; DAMAGED; UNAVAILABLE. */

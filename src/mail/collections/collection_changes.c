@@ -134,14 +134,17 @@ bool collection_changes(struct mail_task *t, const struct collection *c, struct 
 	bool ok;
 
 	*changes_r = (struct collection_changes){ 0 };
+	max = max > 0 ? max : 1; /* a page of nothing would never advance */
+	if (c->colleagues != NULL)
+		return colleague_book_changes(c->colleagues, token, max, changes_r, &t->arena, e);
 	if (!check_for_changes(t, c, token, changes_r, e))
 		return false;
 	if (changes_r->token.n > 0)
 		return true;
 	if (!resource_index_open(t, c, &open, e))
 		return false;
-	/* The floor may have been raised while the index was loading. A page of nothing would never advance. */
-	ok = read_position(open.view, &open.mailbox, token, &at, e) && collect_changes(&w, at, max > 0 ? max : 1, e);
+	/* The floor may have been raised while the index was loading. */
+	ok = read_position(open.view, &open.mailbox, token, &at, e) && collect_changes(&w, at, max, e);
 	return resource_index_close(t, &open, e) && ok;
 }
 

@@ -108,6 +108,26 @@ bool resource_read_stored(struct mail_task *t, const struct message *m, struct s
 /* A copy of R with its texts in A. */
 struct resource resource_copy(const struct resource *r, struct arena *a);
 
+/* ---- colleague_cards.c and colleague_book.c ---- */
+
+/* Tasks share it, so nobody changes it. */
+struct colleague_cards {
+	struct bytes domain;
+	struct resource_list list;
+	struct map by_name;
+	uint64_t *digests; /* of the first 0, 1, ... cards, up to all of them */
+	uint64_t bytes;
+};
+/* The result lasts as long as the task. NULL with E: UNAVAILABLE. */
+const struct colleague_cards *colleague_cards_of(struct mail_task *t, struct bytes domain, struct mail_error *e);
+
+#define COLLEAGUE_BOOK_PROPERTIES 2
+/* Their contents are plain text that needs no escapes. */
+struct dav_stored_property *colleague_book_properties(const struct colleague_cards *cards, struct arena *a);
+/* As collection_changes(). *CHANGES_R is zeroed. */
+bool colleague_book_changes(const struct colleague_cards *cards, struct bytes token, size_t max,
+                            struct collection_changes *changes_r, struct arena *a, struct mail_error *e);
+
 /* ---- resource_index.c and index_cache.c ---- */
 
 struct indexed_resource {

@@ -121,8 +121,14 @@ bool collection_properties(struct mail_task *t, const struct collection *c, stru
 {
 	struct property_list list = { 0 };
 	struct mailbox m;
-	struct store_view *v = collection_view(t, c, &m, e);
+	struct store_view *v;
 
+	if (c->colleagues != NULL) {
+		*list_r = colleague_book_properties(c->colleagues, &t->arena);
+		*count_r = COLLEAGUE_BOOK_PROPERTIES;
+		return true;
+	}
+	v = collection_view(t, c, &m, e);
 	if (v == NULL)
 		return false;
 	if (!c->is_own)
@@ -138,14 +144,29 @@ bool collection_attribute(struct mail_task *t, const struct collection *c, struc
                           struct bytes *value_r, struct mail_error *e)
 {
 	struct mailbox m;
-	struct store_view *v = collection_view(t, c, &m, e);
+	struct store_view *v;
 
 	*value_r = BYTES_NONE;
+	if (c->colleagues != NULL)
+		return true;
+	v = collection_view(t, c, &m, e);
 	if (v == NULL)
 		return false;
 	if (name.n <= ATTRIBUTE_NAME_MAX && user.n + name.n <= ATTRIBUTE_USER_AND_NAME_MAX)
 		*value_r = arena_copy(&t->arena, collection_value(v, m.id, 0, arena_str(&t->arena, user), name));
 	return collection_close_view(&v, e);
+}
+
+static struct bytes property_of_colleagues(const struct collection *c, const char *ns, const char *name,
+                                           struct arena *a)
+{
+	const struct dav_stored_property *list = colleague_book_properties(c->colleagues, a);
+
+	for (size_t i = 0; i < COLLEAGUE_BOOK_PROPERTIES; i++) {
+		if (strcmp(list[i].ns, ns) == 0 && strcmp(list[i].name, name) == 0)
+			return list[i].content;
+	}
+	return BYTES_NONE;
 }
 
 struct bytes collection_property(struct mail_task *t, const struct collection *c, const char *ns, const char *name)
@@ -155,6 +176,8 @@ struct bytes collection_property(struct mail_task *t, const struct collection *c
 	const struct xml_node *root;
 	struct mail_error e;
 
+	if (c->colleagues != NULL)
+		return property_of_colleagues(c, ns, name, &t->arena);
 	if (!c->is_own)
 		(void)collection_attribute(t, c, user, property_entry(user, ns, name, &t->arena), &value, &e);
 	if (value.n == 0)

@@ -3,6 +3,8 @@ layer_sources += files(
   'address_cache.c',
   'bin_read.c',
   'bin_trim.c',
+  'colleague_book.c',
+  'colleague_cards.c',
   'collection_changes.c',
   'collection_find.c',
   'collection_jobs.c',

@@ -15,8 +15,8 @@ struct resource resource_copy(const struct resource *r, struct arena *a)
 	return copy;
 }
 
-static bool find_one_resource(struct mail_task *t, const struct collection *c, bool is_uid, struct bytes key,
-                              struct resource **r_r, struct mail_error *e)
+bool collection_resource_with_uid(struct mail_task *t, const struct collection *c, struct bytes uid,
+                                  struct resource **r_r, struct mail_error *e)
 {
 	const struct indexed_resource *x;
 	struct open_index o;
@@ -24,7 +24,7 @@ static bool find_one_resource(struct mail_task *t, const struct collection *c, b
 	*r_r = NULL;
 	if (!resource_index_open(t, c, &o, e))
 		return false;
-	x = map_get(is_uid ? &o.index->by_uid : &o.index->by_name, key);
+	x = map_get(&o.index->by_uid, uid);
 	if (x != NULL) {
 		*r_r = arena_alloc(&t->arena, sizeof(**r_r));
 		**r_r = resource_copy(&x->r, &t->arena);
@@ -35,13 +35,28 @@ static bool find_one_resource(struct mail_task *t, const struct collection *c, b
 bool collection_resource(struct mail_task *t, const struct collection *c, struct bytes name, struct resource **r_r,
                          struct mail_error *e)
 {
-	return find_one_resource(t, c, false, name, r_r, e);
+	struct resource_list found;
+
+	*r_r = NULL;
+	if (!collection_named_resources(t, c, &name, 1, &found, e))
+		return false;
+	if (found.at[0].name.n > 0)
+		*r_r = found.at;
+	return true;
 }
 
-bool collection_resource_with_uid(struct mail_task *t, const struct collection *c, struct bytes uid,
-                                  struct resource **r_r, struct mail_error *e)
+static struct resource_list find_named_colleagues(const struct colleague_cards *cards, const struct bytes *names,
+                                                  size_t count, struct arena *a)
 {
-	return find_one_resource(t, c, true, uid, r_r, e);
+	struct resource *list = arena_array(a, count, sizeof(*list));
+
+	for (size_t i = 0; i < count; i++) {
+		const struct resource *r = map_get(&cards->by_name, names[i]);
+
+		if (r != NULL)
+			list[i] = *r;
+	}
+	return (struct resource_list){ list, count };
 }
 
 bool collection_named_resources(struct mail_task *t, const struct collection *c, const struct bytes *names,
@@ -50,6 +65,10 @@ bool collection_named_resources(struct mail_task *t, const struct collection *c,
 	struct open_index o;
 
 	*list_r = (struct resource_list){ 0 };
+	if (c->colleagues != NULL) {
+		*list_r = find_named_colleagues(c->colleagues, names, count, &t->arena);
+		return true;
+	}
 	if (!resource_index_open(t, c, &o, e))
 		return false;
 	*list_r = (struct resource_list){ arena_array(&t->arena, count, sizeof(*list_r->at)), count };
@@ -75,6 +94,10 @@ bool collection_resources(struct mail_task *t, const struct collection *c, const
 	size_t cap;
 
 	*list_r = (struct resource_list){ 0 };
+	if (c->colleagues != NULL) {
+		*list_r = c->colleagues->list;
+		return true;
+	}
 	if (!resource_index_open(t, c, &o, e))
 		return false;
 	cap = range == NULL ? o.index->by_name.n : 0;
@@ -161,6 +184,10 @@ bool collection_read(struct mail_task *t, const struct resource *r, struct buffe
 	struct arena a = { 0 };
 	bool ok;
 
+	if (r->text != NULL) {
+		buffer_add(to, bytes_make(r->text, r->size));
+		return true;
+	}
 	if (r->data_offset > 0 || (r->message.flags & IMAP_FLAG_DELETED) != 0) /* a job is never converted */
 		return read_resource_range(t, &r->message, (struct body_range){ r->data_offset, r->size }, to, e);
 	ok = resource_read_stored(t, &r->message, &stored, &a, e);

@@ -124,8 +124,9 @@ static bool name_dav_target(const struct names *n, struct bytes user, struct byt
                             struct buffer *name, struct fault *why)
 {
 	const size_t dot = bytes_rfind(collection, '.');
+	const bool is_colleagues = t->type == MAILBOX_ADDRESSBOOK && bytes_equal_str(collection, DAV_COLLEAGUES);
 
-	t->is_in_guest_home = user.n > 0 && dot < collection.n;
+	t->is_in_guest_home = user.n > 0 && dot < collection.n && !is_colleagues;
 	if (t->is_in_guest_home && (collection.p[0] == '.' || dot + 1 == collection.n))
 		return fault_set(why, FAULT_CLIENT, "the name of a collection cannot contain a dot");
 	if (t->is_in_guest_home) {
@@ -222,6 +223,18 @@ bool dav_is_home(struct bytes name, enum mailbox_type *type_r)
 bool dav_is_collection(struct bytes name, enum mailbox_type *type_r)
 {
 	return dav_is_home(names_above(name), type_r);
+}
+
+bool dav_target_is_colleagues(const struct dav_target *t)
+{
+	struct arena a = { 0 };
+	bool is_colleagues;
+
+	if (t->level == DAV_HOME || t->type != MAILBOX_ADDRESSBOOK)
+		return false;
+	is_colleagues = bytes_equal_str(dav_segment_of(t->mailbox, &a), DAV_COLLEAGUES);
+	arena_fini(&a);
+	return is_colleagues;
 }
 
 /* Empty in the shared home. */

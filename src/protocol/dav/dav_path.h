@@ -20,6 +20,9 @@
 #define DAV_DEFAULT "Default"
 #define DAV_INBOX "Inbox"
 #define DAV_OUTBOX "Outbox"
+/* The book of the user's domain. It has the form of a shared collection, which no collection of their own can have, and
+ * no user can have that owner's name. */
+#define DAV_COLLEAGUES "anyone.Colleagues"
 
 enum dav_level { DAV_HOME, DAV_COLLECTION, DAV_RESOURCE };
 
@@ -42,6 +45,8 @@ struct bytes dav_collection_name(struct bytes root, enum mailbox_type type, cons
 /* Whether the internal NAME is that of a home; or that of a collection directly in one. *TYPE_R may be NULL. */
 bool dav_is_home(struct bytes name, enum mailbox_type *type_r);
 bool dav_is_collection(struct bytes name, enum mailbox_type *type_r);
+/* Whether T is the book DAV_COLLEAGUES, or is in it. */
+bool dav_target_is_colleagues(const struct dav_target *t);
 /* The last segment of the path of the collection NAME in its own home, decoded. */
 struct bytes dav_segment_of(struct bytes name, struct arena *a);
 

@@ -1,12 +1,12 @@
 // The list of aliases, and the targets of one alias.
 
-import { get, path, post, remove } from "../shared/api.js";
+import { get, patch, path, post, remove } from "../shared/api.js";
 import { h } from "../shared/dom.js";
-import { field, listOf, textArea } from "../shared/form.js";
+import { checkbox, field, listOf, textArea } from "../shared/form.js";
 import { pagedList } from "../shared/list.js";
 import { loaded } from "../shared/load.js";
 import { rememberQuery } from "../shared/shell.js";
-import { badge, button, card, heading, quiet, table } from "../shared/widgets.js";
+import { badge, button, card, facts, heading, quiet, table } from "../shared/widgets.js";
 import { addButton, change, commas, go, link, qualified, rowButton, userLink } from "./parts.js";
 
 const KINDS = { user: "User", alias: "Alias", folder: "Shared folder", forward: "Outside address", group: "Group", domain: "Domain" };
@@ -35,6 +35,19 @@ export function createAlias(caller, { address, target }, after) {
 		done: alias => `${alias.address} was created.`,
 		after,
 	});
+}
+
+// A row of facts for a user or an alias at ROUTE.
+export function hiddenRow(route, hidden, after) {
+	const edit = () => change({
+		title: "Address book of the domain",
+		fields: checkbox("Hide this address", "hidden", { checked: hidden, hint: "It still receives mail. The book is turned on at the domain's page." }),
+		action: "Save",
+		submit: values => patch(route, values),
+		done: "The setting was saved.",
+		after,
+	});
+	return ["Address book", hidden ? "Hidden" : quiet("Not hidden"), rowButton("Change", "the entry in the address book", edit)];
 }
 
 function targetName({ kind, target, deleted }) {
@@ -113,6 +126,7 @@ export function aliasPage({ caller, names: [address] }) {
 			{ title: "Kind", kind: "tight", cell: target => KINDS[target.kind] },
 			{ kind: "actions", cell: target => target.target && rowButton("Remove", target.target, () => removeTarget(alias, target, reload)) },
 		], alias.targets)),
+		address[0] !== "@" && card("Settings", {}, facts([hiddenRow(path`/aliases/${address}`, alias.hidden, reload)])),
 		h("div.actions", button("Delete alias", () => deleteAlias(alias), { kind: "danger" })),
 	])];
 }

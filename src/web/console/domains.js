@@ -81,6 +81,18 @@ function editSettings(domain, after) {
 	});
 }
 
+function setAddressBook({ name, address_book: checked }, after) {
+	return change({
+		title: `Address book of ${name}`,
+		fields: checkbox("Show the users to each other", "address_book", { checked,
+			hint: "Everybody gets the read-only address book Colleagues, with the names and addresses of all users and aliases that are not hidden." }),
+		action: "Save",
+		submit: values => patch(path`/domains/${name}`, values),
+		done: domain => `The address book is ${domain.address_book ? "on" : "off"}.`,
+		after,
+	});
+}
+
 function addAdmin({ name, admins_keep_names: keepsNames }, after) {
 	const warning = !keepsNames && banner("warning", h("p", "Choose a separate account without mail. For an administrator, names such as Sent mean shared folders, "
 		+ "so their client may save private mail there. The settings domain_admins_keep_names: yes and defaultacl: none prevent that."));
@@ -164,6 +176,7 @@ function settingsCard(domain, isAdmin, reload) {
 		["Users", countOf(domain.users, domain.max_users)],
 		["Aliases", countOf(domain.aliases, domain.max_aliases)],
 		["New users", [domain.user_quota === null ? "No quota" : `${size(domain.user_quota)} each`, `, on ${domain.server ?? "any server"}`]],
+		["Address book", domain.address_book ? "Users see each other" : quiet("Off"), rowButton("Change", "the address book", () => setAddressBook(domain, reload))],
 	]), sendLimit(path`/domains/${domain.name}`, isAdmin));
 }
 

@@ -6,7 +6,7 @@ import { checkbox, field } from "../shared/form.js";
 import { size, time } from "../shared/format.js";
 import { loaded } from "../shared/load.js";
 import { badge, banner, button, card, facts, quiet, usage } from "../shared/widgets.js";
-import { createAlias } from "./aliases.js";
+import { createAlias, hiddenRow } from "./aliases.js";
 import { change, commas, go, link, newPasswordField, parseSize, qualified, rowButton, serverField, showJob, sizeField } from "./parts.js";
 import { resetLinkRow } from "./reset-link.js";
 import { toggleRoom } from "./rooms.js";
@@ -137,6 +137,7 @@ function loginCard(user, caller, reload) {
 				: rowButton(user.disabled ? "Enable" : "Disable", "the user", () => setDisabled(user, reload))]],
 		...user.wrong_passwords ? [["Wrong passwords", `${user.wrong_passwords} from new addresses in the last hour`]] : [],
 		["Room", user.room ? "Accepts invitations while it is free" : quiet("No"), rowButton("Change", "the use as a room", () => toggleRoom(user, reload))],
+		hiddenRow(path`/users/${user.name}`, user.hidden, reload),
 		["Created", time(user.created)],
 	]));
 }

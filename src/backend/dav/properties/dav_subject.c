@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "calendar_settings.h"
+#include "colleague_book.h"
 #include "dav_handlers.h"
 
 const struct dav_property *const dav_collection_tables[] = { dav_collection_properties, dav_access_properties,
@@ -127,6 +128,17 @@ static void put_default_first(struct collection *all, size_t count, struct arena
 	}
 }
 
+static bool list_colleague_book(struct dav_listing *l)
+{
+	struct dav_request *r = l->request;
+	struct collection book;
+	struct mail_error e;
+
+	if (!colleague_book_find(r->task, r->call->root, &book, &e))
+		return e.code == MAIL_NO_MAILBOX || dav_fail_with(r, &e);
+	return list_collection(l, &book, dav_href_of(&r->task->user.names, book.mailbox.name, r->arena), false);
+}
+
 static bool list_home_members(struct dav_listing *l)
 {
 	struct dav_request *r = l->request;
@@ -141,7 +153,7 @@ static bool list_home_members(struct dav_listing *l)
 		if (dav_may_read(c) &&
 		    !list_collection(l, c, dav_href_of(&r->task->user.names, c->mailbox.name, r->arena), false))
 			return false;
-	return true;
+	return r->head.target.type != MAILBOX_ADDRESSBOOK || list_colleague_book(l);
 }
 
 static bool list_resources(struct dav_listing *l, struct resource_list resources)

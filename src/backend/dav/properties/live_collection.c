@@ -135,7 +135,7 @@ static unsigned get_quota_used(void *subject, const struct xml_node *asked, stru
 	const struct dav_subject *s = subject;
 	struct quota q;
 
-	if (!s->collection->is_own)
+	if (!s->collection->is_own || s->collection->colleagues != NULL)
 		return DAV_ABSENT;
 	if (!find_collection_quota(s, &q))
 		return 500;
@@ -151,7 +151,7 @@ static unsigned get_quota_available(void *subject, const struct xml_node *asked,
 	uint64_t limit;
 	struct quota q;
 
-	if (!s->collection->is_own)
+	if (!s->collection->is_own || s->collection->colleagues != NULL)
 		return DAV_ABSENT;
 	if (!find_collection_quota(s, &q))
 		return 500;

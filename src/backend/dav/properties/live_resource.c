@@ -49,6 +49,8 @@ static unsigned get_last_modified(void *subject, const struct xml_node *asked, s
 	const struct dav_subject *s = subject;
 	char date[UTC_TEXT];
 
+	if (s->resource->text != NULL)
+		return DAV_ABSENT;
 	utc_text(s->resource->message.internaldate, "%a, %d %b %Y %H:%M:%S GMT", date);
 	buffer_add_str(to, date);
 	return DAV_FOUND;

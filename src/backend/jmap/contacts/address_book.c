@@ -1,6 +1,7 @@
 /* address_book.c - the type AddressBook. Its name and its description are the properties that CardDAV shows. A guest's
  * own name, description, sortOrder and isSubscribed are stored for them alone. */
 #include "address_books.h"
+#include "colleague_book.h"
 #include "contacts_private.h"
 #include "folder_tree.h"
 #include "mailbox_tree.h"
@@ -42,6 +43,11 @@ static mailbox_id_t find_default_book(struct call *c)
 	return id;
 }
 
+static bool is_default_book(const struct collection *book, mailbox_id_t default_book)
+{
+	return book->colleagues == NULL && book->mailbox.id == default_book;
+}
+
 static struct bytes own_book_entry(struct call *c, const struct collection *book, const char *name)
 {
 	struct bytes value;
@@ -76,7 +82,7 @@ static json_t *book_object(struct call *c, const struct collection *book, mailbo
 	return json_pack("{s:o, s:o, s:o, s:I, s:b, s:b, s:o, s:o}", "id", jmap_string(book->id), "name",
 	                 short_book_name(name.n > 0 ? name : dav_segment_of(book->mailbox.name, &c->task.arena)),
 	                 "description", description.n > 0 ? jmap_string(description) : json_null(), "sortOrder",
-	                 (json_int_t)order, "isDefault", book->mailbox.id == default_book, "isSubscribed",
+	                 (json_int_t)order, "isDefault", is_default_book(book, default_book), "isSubscribed",
 	                 subscribed.n > 0 ? bytes_equal_str(subscribed, "true") : book->is_own, "shareWith",
 	                 (book->rights & ACL_ADMIN) != 0 ? share_with_json(&scope, acl_entries(book->mailbox.acl))
 	                                                 : json_null(),
@@ -248,6 +254,8 @@ static bool update_address_book(struct call *c, unsigned object, json_t *before,
 	struct sharing_plan plan;
 	struct mail_error e;
 
+	if (book != NULL && book->colleagues != NULL)
+		return json_equal(before, after) || jmap_refuse(c, "forbidden", COLLEAGUE_BOOK_REFUSAL);
 	return book != NULL && plan_book_changes(&x) && plan_book_sharing(c, book, before, after, &plan) &&
 	       (collection_set_attributes(&c->task, book, (struct attribute_changes){ .at = x.at, .count = x.count },
 	                                  &operation, &e) ||
@@ -291,12 +299,14 @@ static bool set_default_book(struct call *c, unsigned object, json_t *response)
 		return true;
 	book = contacts_refresh(c) != NULL ? contacts_book(c, id) : NULL;
 	old = find_default_book(c);
+	if (book != NULL && book->colleagues != NULL)
+		return true;
 	if (book == NULL || (book->mailbox.id == old && !call_was_done(c, place)))
 		return !call_has_failed(c);
 	if (!address_book_set_default(&c->task, book, &operation, &e))
 		return call_fail_with(c, &e);
 	for (const struct collection *b = c->contacts->books; b < c->contacts->books + c->contacts->book_count; b++) {
-		if (b == book || b->mailbox.id == old)
+		if (b == book || is_default_book(b, old))
 			report_default_book(response, b, b == book);
 	}
 	return true;

@@ -44,7 +44,7 @@ static json_t *read_contact_card(struct call *c, const struct contact *x, const 
 
 		object = jscontact_read(card != NULL ? card : jscontact_new_vcard(&a), wanted);
 		contact_media_to_blobs(object, x->id);
-		if (json_object_get(object, "updated") == NULL)
+		if (json_object_get(object, "updated") == NULL && x->book->colleagues == NULL)
 			(void)json_object_set_new(object, "updated", jmap_date(x->resource->message.internaldate, 0));
 	}
 	buffer_fini(&text);

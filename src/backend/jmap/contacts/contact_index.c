@@ -2,24 +2,56 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "arena_grow.h"
+#include "colleague_book.h"
 #include "contacts_private.h"
 
 /* A type in the ledger whose only object has the stamp for which the cards were last recorded. */
 #define CONTACTS_STAMP_TYPE "ContactCard.stamp"
+/* One object stands for all colleagues in the ledger, so that their cards take no space in each reader's account. */
+#define COLLEAGUES_LEDGER_ID "colleagues"
+
+static bool begin_contacts(struct call *c)
+{
+	struct collection *book = arena_alloc(&c->task.arena, sizeof(*book));
+	struct mail_error e;
+	const bool has_book = colleague_book_find(&c->task, c->root, book, &e);
+
+	if (!has_book && e.code != MAIL_NO_MAILBOX)
+		return call_fail_with(c, &e);
+	c->contacts = arena_zalloc(&c->task.arena, sizeof(*c->contacts));
+	c->contacts->colleagues = has_book ? book : NULL;
+	return true;
+}
+
+/* The stored books, and then the colleagues. */
+static bool list_contact_books(struct call *c, struct collection **books_r, size_t *count_r)
+{
+	struct mail_error e;
+	size_t cap;
+
+	if (!collection_list(&c->task, c->root, MAILBOX_ADDRESSBOOK, books_r, count_r, &e))
+		return call_fail_with(c, &e);
+	if (c->contacts == NULL && !begin_contacts(c))
+		return false;
+	if (c->contacts->colleagues == NULL)
+		return true;
+	cap = *count_r;
+	*books_r = arena_grow(&c->task.arena, *books_r, *count_r, &cap, sizeof(**books_r));
+	(*books_r)[(*count_r)++] = *c->contacts->colleagues;
+	return true;
+}
 
 struct contacts *contacts_refresh(struct call *c)
 {
 	struct buffer tokens = { 0 };
 	struct collection *books;
-	struct mail_error e;
 	struct contacts *all;
 	size_t count, kept = 0;
 	uint64_t stamp;
 
-	if (!collection_list(&c->task, c->root, MAILBOX_ADDRESSBOOK, &books, &count, &e)) {
-		(void)call_fail_with(c, &e);
+	if (!list_contact_books(c, &books, &count))
 		return NULL;
-	}
 	for (size_t i = 0; i < count; i++) {
 		if (!access_grants(MAY_LIST_AND_READ, books[i].rights))
 			continue;
@@ -29,8 +61,6 @@ struct contacts *contacts_refresh(struct call *c)
 	}
 	stamp = entry_hash(buffer_bytes(&tokens));
 	buffer_fini(&tokens);
-	if (c->contacts == NULL)
-		c->contacts = arena_zalloc(&c->task.arena, sizeof(*c->contacts));
 	all = c->contacts;
 	if (all->stamp != stamp)
 		all->cards = NULL;
@@ -158,6 +188,26 @@ const struct contact *contacts_card(struct call *c, struct bytes id)
 
 /* ---- states ---- */
 
+/* Returns their number. A colleague's id counts too, because a card with the same UID changes it. */
+static size_t list_tracked_contacts(const struct contacts *all, struct ledger_item *items)
+{
+	struct ledger_item colleagues = { .id = BYTES_LIT(COLLEAGUES_LEDGER_ID) };
+	size_t count = 0;
+
+	for (const struct contact *x = all->cards; x < all->cards + all->card_count; x++) {
+		const struct bytes id = bytes_make(x->id, CONTACT_ID_LENGTH);
+		const uint64_t version = entry_hash(bytes_of(x->resource->etag));
+
+		if (x->book->colleagues != NULL)
+			colleagues.hash += version ^ entry_hash(id);
+		else
+			items[count++] = (struct ledger_item){ .id = id, .hash = version ^ entry_hash(x->book->id) };
+	}
+	if (count < all->card_count)
+		items[count++] = colleagues;
+	return count;
+}
+
 bool contacts_track(struct call *c)
 {
 	const struct contacts *all = contacts_refresh(c);
@@ -175,15 +225,26 @@ bool contacts_track(struct call *c)
 	if (contacts_with_cards(c) == NULL)
 		return false;
 	items = arena_array(&a, all->card_count + 1, sizeof(*items));
-	for (size_t i = 0; i < all->card_count; i++) {
-		const struct contact *x = &all->cards[i];
-
-		items[i].id = bytes_make(x->id, CONTACT_ID_LENGTH);
-		items[i].hash = entry_hash(bytes_of(x->resource->etag)) ^ entry_hash(x->book->id);
-	}
-	ok = (ledger_track(l, "ContactCard", items, all->card_count, &e) &&
+	ok = (ledger_track(l, "ContactCard", items, list_tracked_contacts(all, items), &e) &&
 	      ledger_track(l, CONTACTS_STAMP_TYPE, &stamp, 1, &e)) ||
 	     call_fail_with(c, &e);
 	arena_fini(&a);
 	return ok;
+}
+
+/* The method itself refuses a state that is missing or unknown. */
+bool contacts_check_changes_are_known(struct call *c, const char *argument)
+{
+	const struct bytes since = json_get_bytes(c->head.arguments, argument);
+	struct ledger_changes changes = { 0 };
+	struct arena a = { 0 };
+	bool are_known = true;
+
+	if (!contacts_track(c))
+		return false;
+	(void)ledger_changes(jmap_ledger(c), "ContactCard", since, SIZE_MAX, &a, &changes);
+	for (size_t i = 0; are_known && i < changes.count; i++)
+		are_known = strcmp(changes.at[i].id, COLLEAGUES_LEDGER_ID) != 0;
+	arena_fini(&a);
+	return are_known || call_fail(c, "cannotCalculateChanges", "The book of colleagues has changed.");
 }

@@ -3,6 +3,7 @@
  * For ContactCard/copy the call has the vCard of the original as its data, and the one new object has the changes. */
 #include <string.h>
 
+#include "colleague_book.h"
 #include "contacts_private.h"
 #include "dav_limits.h"
 #include "jmap_json.h"
@@ -36,6 +37,8 @@ static struct call_place place_of_contact(unsigned object)
 
 static bool check_book_is_writable(struct call *c, const struct collection *book)
 {
+	if (book->colleagues != NULL)
+		return jmap_refuse(c, "forbidden", COLLEAGUE_BOOK_REFUSAL);
 	return (~book->rights & CONTACTS_WRITE) == 0 ||
 	       jmap_refuse(c, "forbidden", "you may not change the cards of this address book");
 }

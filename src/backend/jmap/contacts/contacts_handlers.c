@@ -90,9 +90,13 @@ static bool run_contacts_method(struct call *c)
 		return c->handler->type == &contact_type ? contact_get(c) : jmap_get(c);
 	if (strcmp(action, "set") == 0)
 		return set_contacts(c);
-	if (strcmp(action, "changes") == 0)
-		return jmap_changes(c);
-	return strcmp(action, "query") == 0 ? jmap_query(c) : jmap_query_changes(c);
+	if (strcmp(action, "query") == 0)
+		return jmap_query(c);
+	if (strcmp(action, "queryChanges") == 0)
+		return contacts_check_changes_are_known(c, "sinceQueryState") && jmap_query_changes(c);
+	if (c->handler->type == &contact_type && !contacts_check_changes_are_known(c, "sinceState"))
+		return false;
+	return jmap_changes(c);
 }
 
 const struct call_handler jmap_contacts_handlers[] = {

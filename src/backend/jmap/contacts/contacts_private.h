@@ -27,6 +27,8 @@ struct contacts {
 	struct collection *books; /* those that the user may read */
 	size_t book_count;
 	uint64_t stamp; /* it changes with any of their cards */
+	/* The last of the books, as the call has first found it; NULL: the user has none. */
+	const struct collection *colleagues;
 
 	struct contact *cards; /* by id; NULL: they are not listed yet */
 	size_t card_count;
@@ -47,6 +49,8 @@ const struct contact *contacts_card(struct call *c, struct bytes id);
 void contact_id_of(struct bytes uid, char id_r[CONTACT_ID_LENGTH + 1]);
 /* For struct jmap_type. */
 bool contacts_track(struct call *c);
+/* Fail with cannotCalculateChanges if the colleagues have changed since the state in the call's ARGUMENT. */
+bool contacts_check_changes_are_known(struct call *c, const char *argument);
 
 /* ---- contact_get.c ---- */
 

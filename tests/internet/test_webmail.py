@@ -292,6 +292,43 @@ class Form(html.parser.HTMLParser):
             self.open = None
 
 
+def test_colleagues_are_a_read_only_source(site):
+    def suggestions(text):
+        script = json.loads(browser.request("_task=mail&_action=autocomplete&_remote=1", {"_search": text}).text)["exec"]
+        return [row["name"] for row in json.loads("[" + re.search(r"ksearch_query_results\((.*)\);", script)[1] + "]")[0]]
+
+    def found(query, form=None):
+        script = json.loads(browser.request("_task=addressbook&_action=search&_remote=1&" + query, form).text)["exec"]
+        return [json.loads(f"[{row}]")[3]["email"] for row in re.findall(r"this\.add_contact_row\((.*)\);", script)]
+
+    site.sh("roost domain create firm.example; roost user create zoe@firm.example --no-password --display-name 'Zoë <b>Adams; Jr'")
+    site.sh("roost alias add sales@firm.example zoe@firm.example; roost alias add payroll@firm.example zoe@firm.example --hidden")
+    browser = new_user(site, "ida@firm.example")
+    assert "colleagues" not in browser.env("_task=addressbook")["address_sources"] and suggestions("firm") == []
+
+    site.sh("roost domain set firm.example --address-book")
+    assert browser.env("_task=addressbook")["address_sources"]["colleagues"]["readonly"]
+    listed = {row["email"]: row for row in browser.contacts(source="colleagues").values()}
+    assert sorted(listed) == ["ida@firm.example", "sales@firm.example", "zoe@firm.example"]
+    assert suggestions("ZOË") == ['"Zoë <b>Adams; Jr" <zoe@firm.example>'] and suggestions("sal") == ["sales@firm.example"]
+    assert suggestions("payroll") == suggestions("</x>&\x01") == []
+    assert found("_q=adams") == found("", {"_adv": 1, "_search_email": "firm", "_search_firstname": "zo"}) == ["zoe@firm.example"]
+
+    zoe = f"_source=colleagues&_cid={listed['zoe@firm.example']['ID']}"
+    page = browser.request(f"_task=addressbook&_action=show&_framed=1&{zoe}").text
+    assert "zoe@firm.example" in page and "&lt;b&gt;Adams" in page and "<b>Adams" not in page
+    assert "zoe@firm.example" in browser.request(f"_task=addressbook&_action=export&{zoe}&_token={browser.token}").text
+    assert "sales@firm.example" in browser.request("_task=mail&_action=list-contacts&_source=colleagues&_remote=1").text
+    assert "confirmation" not in browser.post("addressbook", "delete", dict(urllib.parse.parse_qsl(zoe)))
+    assert browser.contacts() == {} and browser.save("addressbook", "save", **contact_form("Pat", "pat@example.net")) == SAVED
+    assert browser.post("addressbook", "copy", dict(urllib.parse.parse_qsl(zoe + "&_to=0"))) == SAVED
+    assert len(cards(site, "ida@firm.example")) == 2 and len(browser.contacts(source="colleagues")) == 3
+
+    site.sh("roost domain set firm.example --no-address-book")
+    assert suggestions("sal") == [] and browser.contacts(source="colleagues") == {}
+    assert "colleagues" not in browser.env("_task=addressbook")["address_sources"]
+
+
 def test_saving_the_form_keeps_what_a_phone_has_written(site):
     browser = new_user(site, "whitney")
     text = card("ORG:Acme;Sales", "item1.EMAIL;type=INTERNET;type=pref:c@example.net", "item1.X-ABLabel:_$!<Other>!$_", "EMAIL:plain@example.net",

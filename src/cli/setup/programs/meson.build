@@ -32,6 +32,7 @@ setup_files = files(
   'files/roundcube-cache.php',
   'files/roundcube-card.php',
   'files/roundcube-carry-over.php',
+  'files/roundcube-colleagues.php',
   'files/roundcube-config.php',
   'files/roundcube-contacts.php',
   'files/roundcube-data.php',

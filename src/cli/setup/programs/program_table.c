@@ -92,6 +92,7 @@ const struct site_program site_programs[] = {
 		{ "roundcube-cache.php", WEBMAIL_PLUGIN_DIR "cache.php", NULL },
 		{ "roundcube-card.php", WEBMAIL_PLUGIN_DIR "card.php", NULL },
 		{ "roundcube-carry-over.php", WEBMAIL_PLUGIN_DIR "carry-over.php", NULL },
+		{ "roundcube-colleagues.php", WEBMAIL_PLUGIN_DIR "colleagues.php", NULL },
 		{ "roundcube-contacts.php", WEBMAIL_PLUGIN_DIR "contacts.php", NULL },
 		{ "roundcube-data.php", WEBMAIL_PLUGIN_DIR "data.php", NULL },
 		{ "roundcube-dav.php", WEBMAIL_PLUGIN_DIR "dav.php", NULL },

@@ -2,7 +2,7 @@
 // From `roost setup --webmail`: the hooks that make Roundcube's database a cache of Roost. A page that shows contacts or
 // settings first loads them, and falls back on the cache. A change succeeds only if Roost has stored it.
 
-foreach (['book', 'cache', 'card', 'contacts', 'dav', 'merge', 'store', 'untrusted'] as $name) {
+foreach (['book', 'cache', 'card', 'colleagues', 'contacts', 'dav', 'merge', 'store', 'untrusted'] as $name) {
     require_once __DIR__ . "/$name.php";
 }
 
@@ -26,6 +26,7 @@ class roost_data
         $plugin->add_hook('contact_form', ['roost_contacts', 'offer_types']);
         $plugin->add_hook('contact_create', fn ($args) => $this->change_addresses($args, 'insert', $args['record']));
         $plugin->add_hook('contact_delete', fn ($args) => $this->change_addresses($args, 'delete', $args['id']));
+        roost_colleagues::add_hooks($plugin);
 
         $changes = [
             'identity_create' => ['identities', [$this, 'save_identity']],

@@ -5,6 +5,7 @@ class roost_dav
 {
     const ADDRESS = '@HTTP_BEHIND_PROXY@';
     const CARDS_PER_REPORT = 200;
+    const COLLEAGUES = 'anyone.Colleagues';
 
     // The frontend waits 30 seconds for a failover. A page that can use the cache sets less.
     public $timeout_s = 40;
@@ -72,15 +73,77 @@ class roost_dav
             "<propfind xmlns='DAV:'><prop><$property/></prop></propfind>"));
     }
 
-    // The path of the user's address book. A dot marks one that is shared with them.
-    public function find_book()
+    private function find_home()
     {
         $principal = $this->find_property('/dav/', 0, 'current-user-principal')->evaluate('string(//d:current-user-principal/d:href)');
-        $home = '/dav/addressbooks/user/' . basename($principal) . '/';
+
+        return '/dav/addressbooks/user/' . basename($principal) . '/';
+    }
+
+    // The path of the user's address book. A dot marks one that is shared with them, and that of their colleagues.
+    public function find_book()
+    {
+        $home = $this->find_home();
         $hrefs = $this->find_property($home, 1, 'resourcetype')->query('//d:response[.//c:addressbook]/d:href');
         $ids = array_map(fn ($href) => basename($href->textContent), iterator_to_array($hrefs));
 
         return $home . self::choose_book(preg_grep('/\./', $ids, PREG_GREP_INVERT)) . '/';
+    }
+
+    // The path of the book of the user's domain, or '' if it has none.
+    public function find_colleagues()
+    {
+        $path = $this->find_home() . self::COLLEAGUES . '/';
+        [$status] = $this->request('PROPFIND', $path, ['Depth: 0']);
+
+        return match ($status) {
+            207 => $path,
+            404 => '',
+            default => throw self::refusal($status),
+        };
+    }
+
+    private static function escape($text)
+    {
+        return htmlspecialchars($text, ENT_XML1 | ENT_SUBSTITUTE | ENT_DISALLOWED);
+    }
+
+    // The texts of the cards in a report, by their names. A book that does not exist has none.
+    private function report($book, $name, $content)
+    {
+        [$status, $text] = $this->request('REPORT', $book, ['Depth: 1', 'Content-Type: application/xml'],
+            "<$name xmlns='urn:ietf:params:xml:ns:carddav' xmlns:d='DAV:'><d:prop><address-data/></d:prop>$content</$name>");
+        $cards = [];
+
+        if ($status === 404) {
+            return [];
+        }
+        $xpath = self::parse_multistatus($status, $text);
+        foreach ($xpath->query('/*/d:response') as $response) {
+            if ($card = $xpath->evaluate('string(.//c:address-data)', $response)) {
+                $cards[rawurldecode(basename($xpath->evaluate('string(d:href)', $response)))] = $card;
+            }
+        }
+        return $cards;
+    }
+
+    public function fetch($book, $names)
+    {
+        $hrefs = array_map(fn ($name) => "<d:href>$book" . rawurlencode($name) . '</d:href>', $names);
+
+        return $names ? $this->report($book, 'addressbook-multiget', implode($hrefs)) : [];
+    }
+
+    // Each of the TESTS has a property, a match-type of CardDAV and a text. Without any, all cards match.
+    public function search($book, $tests, $needs_all, $max)
+    {
+        $filter = '';
+
+        foreach ($tests as [$property, $match, $text]) {
+            $filter .= "<prop-filter name='$property'><text-match match-type='$match'>" . self::escape($text) . '</text-match></prop-filter>';
+        }
+        $test = $needs_all ? 'allof' : 'anyof';
+        return $this->report($book, 'addressbook-query', "<filter test='$test'>$filter</filter><limit><nresults>$max</nresults></limit>");
     }
 
     // Returns the changes since TOKEN, the next token, and whether there are more. Each change maps a card's name to its ETag

@@ -172,6 +172,21 @@ def test_limit_suspend_and_erase_a_domain(m, page):
     page.wait_text("main", "unpaid.example: deleted")
 
 
+def test_turn_on_the_address_book_and_hide_entries(m, page):
+    m.roost("domain", "create", "team.example")
+    add_user(m, "ida@team.example")
+    m.roost("alias", "add", "all@team.example", "ida@team.example")
+    for route, button, box, result in [("domains/team.example", "Change the address book", "Show the users to each other", "Users see each other"),
+                                       ("users/ida@team.example", "Change the entry in the address book", "Hide this address", "Hidden"),
+                                       ("aliases/all@team.example", "Change the entry in the address book", "Hide this address", "Hidden")]:
+        page.open("/" + route)
+        page.click(button)
+        page.control(box).click()
+        page.look("address-book-" + route.partition("/")[0])
+        submit(page, "Save")
+        page.wait_text("main", result)
+
+
 def test_change_a_password_by_keyboard(m, page):
     add_user(m, "kim")
     page.tab_to("Users")

@@ -218,7 +218,7 @@ def test_application_passwords(site, admin):
 def test_domains(admin):
     domain = admin.post("/domains", {"name": "Drei.Example", "user_quota": "1M", "server": "backendb"})
     assert domain == {"name": "drei.example", "default": False, "quota": None, "used": None, "user_quota": 1 << 20, "server": "backendb", "admins": [],
-                      "has_postmaster": False, "state": "active", "users": None, "max_users": None, "aliases": None, "max_aliases": None}
+                      "address_book": False, "has_postmaster": False, "state": "active", "users": None, "max_users": None, "aliases": None, "max_aliases": None}
     admin.refused(409, "POST", "/domains", {"name": "drei.example"})
     admin.refused(422, "POST", "/domains", {"name": "no domain"})
     user = admin.post("/users", {"name": "fred@drei.example"})

@@ -138,7 +138,7 @@ def test_later_runs_follow_the_source_and_keep_changes(m, old):
     other = old.folder / "other"
     other.write_text(old.expand("other@% ann@%\n"))
     assert old.report("--virtual", other) == ["added other:1 alias other@%"]
-    for words in ("alias add edited@% cy@%", "alias add dropped@% cy@%", "alias delete deleted@%", "user forward cy@% own@far.example"):
+    for words in ("alias add edited@% cy@%", "alias add dropped@% cy@%", "alias delete deleted@%", "alias set follows@% --hidden", "user forward cy@% own@far.example"):
         old.roost(words)
     (old.folder / "mail/cur").mkdir(parents=True)
     old.roost(f"import dan@% --maildir {old.folder}/mail --state {old.folder}/state --switch")
@@ -148,6 +148,7 @@ def test_later_runs_follow_the_source_and_keep_changes(m, old):
                  "kept 4 alias own@%", "changed 5 forwarding of ann@%", "kept 6 forwarding of cy@%", "kept 7 forwarding of dan@% it differs from the source, but the user is switched",
                  "removed alias goes@%", "kept alias dropped@%", "removed forwarding of bob@%")
     assert [old.forwarding(name) for name in ("ann", "bob", "dan")] == [(["2@far.example"], True), ([], True), (["1@far.example"], False)]
+    assert "(hidden alias)" in old.roost("alias show follows@%")
     assert_lines(old.run(text, "--overwrite"), "changed 2", "added 3", "changed 4", "changed 6", "kept 7", "removed alias dropped@%")
 
     old.roost("user rename bob@% robert@%")

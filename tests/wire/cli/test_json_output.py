@@ -177,7 +177,8 @@ def test_sharing(site):
 def test_aliases(site):
     assert result(site, "alias", "add", "info", "ann", "x@outside.test") == {"alias": "info", "deleted": False}
     assert result(site, "alias", "remove", "info", "ann") == {"alias": "info", "deleted": False}
-    row = {"alias": "info", "kind": "forward", "target": "x@outside.test", "deleted": False, "account": None}
+    assert result(site, "alias", "set", "info", "--hidden") == {"alias": "info", "hidden": True}
+    row = {"alias": "info", "kind": "forward", "target": "x@outside.test", "deleted": False, "account": None, "hidden": True}
     assert result(site, "alias", "show", "info") == result(site, "alias", "list") == {"aliases": [row]}
     assert result(site, "alias", "delete", "info") == {"alias": "info", "deleted": True}
 
@@ -199,7 +200,8 @@ def test_domains_and_quotas(site):
     assert result(site, "domain", "create", "new.example") == {"domain": "new.example", "result": "created"}
     assert result(site, "domain", "set", "new.example", "--server", "none") == {"domain": "new.example", "result": "changed"}
     row = {"domain": "new.example", "quota_kb": None, "used_kb": None, "user_quota_kb": None, "server": None, "state": "active"}
-    assert result(site, "domain", "show", "new.example") == {**row, "admins": [], "users": None, "max_users": None, "aliases": None, "max_aliases": None}
+    assert result(site, "domain", "show", "new.example") == {**row, "admins": [], "users": None, "max_users": None, "aliases": None, "max_aliases": None,
+                                                             "address_book": False}
     assert ("MX", "10 mail.new.example.") in pick(result(site, "dns", "new.example")["records"], "type", "value")
     assert result(site, "domain", "list") == {"domains": [row]}
     assert result(site, "dkim", "show") == {"keys": []}

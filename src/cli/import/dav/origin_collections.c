@@ -9,6 +9,7 @@
 
 #include "arena_grow.h"
 #include "dav_manage_wire.h"
+#include "dav_path.h"
 #include "mime_encode.h"
 #include "mime_syntax.h"
 
@@ -163,7 +164,8 @@ static bool has_other_owner(struct dav_origin *o, const struct xml_node *respons
 	       !bytes_equal_nocase_str(last_segment(key), o->user->account->old_name);
 }
 
-/* Nextcloud lists the birthdays of contacts, and the site's users, as collections of each user. */
+/* Nextcloud lists the birthdays of contacts, and the site's users, as collections of each user. Roost does
+ * the latter too. */
 static const char *why_collection_is_omitted(struct dav_origin *o, const struct origin_collection *c,
                                              const struct xml_node *response)
 {
@@ -172,7 +174,8 @@ static const char *why_collection_is_omitted(struct dav_origin *o, const struct 
 
 	if (xml_child(type, NS_SERVER, "subscribed") != NULL)
 		return "it is a subscription to another server";
-	if (xml_child(type, NS_CARDDAV, "directory") != NULL || bytes_equal_str(segment, "contact_birthdays") ||
+	if (xml_child(type, NS_CARDDAV, "directory") != NULL ||
+	    bytes_has_word(BYTES_LIT("contact_birthdays " DAV_COLLEAGUES), segment) ||
 	    bytes_starts(segment, BYTES_LIT("z-server-generated--")) ||
 	    bytes_starts(segment, BYTES_LIT("z-app-generated--")))
 		return "the source generates it";

@@ -52,6 +52,8 @@ def test_clients_find_everything_and_keep_their_states(stored):
         assert dump(m.members[name]) == expected
         roost("verify", "--archive", "read", m.members[name])
     m.start()
+    for row in shown["operator"]["alias list"]["aliases"]:
+        row.setdefault("hidden", False)  # a field of later releases
     assert m.seen_by_users() == shown["users"] and m.seen_by_operator() == shown["operator"]
     m.tool("user", "move", "ann", "backendb")
     assert m.seen_by_users() == shown["users"]

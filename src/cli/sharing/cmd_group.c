@@ -177,6 +177,9 @@ static bool apply_members(struct group_command *c, struct fault *why)
 			return changed > 0 && fault_context(why, "after %zu users", changed);
 		changed += c->changed;
 	}
+	/* This may be the repetition of a removal that a frontend has not confirmed. */
+	if (!c->adds && changed == 0)
+		registry_remote_wait_once(c->f->args->config);
 	printer_field(out, "group", cell_str(c->name));
 	printer_field(out, c->adds ? "added" : "removed", cell_number(changed));
 	if (c->count > 0)
@@ -438,7 +441,7 @@ const struct cli_command roost_group_delete = {
 	.example = "roost group delete staff",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
-	.effect = COMMAND_CHANGES,
+	.effect = COMMAND_REVOKES,
 	.run = run_group_delete,
 };
 
@@ -463,7 +466,7 @@ const struct cli_command roost_group_remove = {
 	.example = "roost group remove staff uma",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
-	.effect = COMMAND_CHANGES,
+	.effect = COMMAND_REVOKES,
 	.run = run_group_remove,
 };
 

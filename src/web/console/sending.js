@@ -36,7 +36,7 @@ export function unlockUser({ name, login }, reload) {
 	const isExternal = login && login !== "cluster";
 	return change({
 		title: `Unlock ${name}?`,
-		text: "First turn off an intruder's forwarding, out-of-office reply and script in the tab Filters. Held mail stays in the queue until it is released or deleted.",
+		text: "First turn off an intruder's forwarding, out-of-office reply and script in the tab Filters, and remove their deputies in the tab Sharing. Held mail stays in the queue until it is released or deleted.",
 		fields: [
 			isExternal ? checkbox("I have changed the password in LDAP or SQL", "password_changed", { required: true })
 				: newPasswordField("New password", { required: true }),

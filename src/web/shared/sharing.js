@@ -58,11 +58,13 @@ async function changeSharing(reload, done, dialog) {
 	await reload();
 }
 
-// The commands complete a name in the same way.
-function findPerson(people, who, owner) {
-	const domain = owner.includes("@") && !who.includes("@") ? owner.slice(owner.lastIndexOf("@")) : "";
-	return people.find(person => person.who.toLowerCase() === (who + domain).toLowerCase());
+// A name without a domain means a colleague of the owner.
+function inOwnersDomain(who, owner) {
+	const needsDomain = owner.includes("@") && !who.includes("@") && who !== "anyone";
+	return needsDomain ? who + owner.slice(owner.lastIndexOf("@")) : who;
 }
+
+const findPerson = (people, who) => people.find(person => person.who.toLowerCase() === who.toLowerCase());
 
 function addPerson({ base, owner, people, reload }) {
 	return changeSharing(reload, "The access was granted.", {
@@ -72,7 +74,8 @@ function addPerson({ base, owner, people, reload }) {
 		submit({ who, ...values }) {
 			if (values.access === "none" && !values.sends)
 				throw new Error("Choose an access, or allow sending.");
-			return setAccess(base, who, values, findPerson(people, who, owner)?.sends);
+			const name = inOwnersDomain(who, owner);
+			return setAccess(base, name, values, findPerson(people, name)?.sends);
 		},
 	});
 }

@@ -77,7 +77,7 @@ def test_the_folder_takes_mail_and_subscriptions(m):
     for command in f"SUBSCRIBE {WORK}", f"EXAMINE {WORK}", f'COPY 1 "{box}"':
         must(bob, command)
     assert messages(bob, box) == 2
-    assert must(bob, 'LSUB "" "Other*"') == [f'* LSUB () "/" {WORK}']
+    assert must(bob, 'LSUB "" "Other Users/ann*"') == [f'* LSUB () "/" {WORK}']
 
 
 def test_jmap_has_the_same_folders(m):

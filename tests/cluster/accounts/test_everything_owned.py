@@ -331,7 +331,7 @@ def test_a_purge_leaves_nothing_and_an_older_backup_restores_the_user(site: Jmap
     printed = site.roost("restore", "--user", "dana")
     assert "the last backup that has dana" in printed
     site.roost("user", "passwd", "dana", text=PASSWORD + "\n")
-    lost = "KEPT_MAIL GROUPS DEPUTIES PASSWORDS PUSH WAITING_MAIL SHARE_NOTICES SIEVE_MEMORY URL_KEYS FOLLOWERS PRIVATE_STATE"
+    lost = "KEPT_MAIL GROUPS DEPUTIES PASSWORDS PUSH WAITING_MAIL SHARE_NOTICES SIEVE_MEMORY URL_KEYS PRIVATE_STATE"
     check_losses(before, dana.view(), lost, printed, RESTORE_WORDS)
     site.roost("user", "delete", "dana", "--purge", "--wait")
     site.create_account("dana", "backenda")

@@ -55,7 +55,7 @@ def test_restore_brings_back_seen_quota_and_subscriptions(w):
     run("backup", backup, "-C", w.m.first.config)
     run("user", "delete", "fred", "--purge", "-C", w.config)
     shown = run("restore", "--from", backup, "--user", "fred", "-C", w.config)
-    assert shown.endswith("user.fred: quota restored (STORAGE 500 MESSAGE 70 ANNOTATION-STORAGE 9)\nfred: 3 subscriptions restored\n")
+    assert shown.endswith("user.fred: quota restored (STORAGE 500 MESSAGE 70 ANNOTATION-STORAGE 9)\nfred: 4 subscriptions restored\n")
     fred = w.at("fred")
     assert (unseen(fred, "INBOX"), unseen(fred, "Locked")) == (1, 1)
     assert re.search(r"STORAGE \d+ 500 MESSAGE 4 70 ANNOTATION-STORAGE 0 9", "".join(must(fred, "GETQUOTAROOT INBOX")))

@@ -133,7 +133,7 @@ def test_scattered_user_is_renamed_and_deleted(m):
     admin = scattered(m, "finn")
     said(admin, "RENAME user/finn user/gus")
     assert not locations(m, "user.finn") and len(locations(m, "user.gus")) == 3
-    assert own_state(m, "gus") == ["* LSUB", "mine", "MESSAGE 6 50"]
+    assert own_state(m, "gus") == ["* LSUB", "* LSUB", "mine", "MESSAGE 6 50"]
     assert [numbers(login(m, "gus"), box) for box in ("INBOX", "A", "B")] == [[0, 1]] * 3
     said(admin, "DELETE user/gus")
     assert not locations(m, "user.gus") and "gus" not in said(m.raw().login("admin"), 'LIST "" user/*')

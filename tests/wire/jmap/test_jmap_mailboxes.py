@@ -274,9 +274,9 @@ def test_another_users_account_on_another_server(user, new_user):
     seen = mailboxes(user, **there)
     assert {path: rights_of(m) for path, m in seen.items()} == {"Hidden": set(), "Hidden>Team": {"mayReadItems", "maySetSeen", "mayCreateChild"}, "Names": set()}
     assert seen["Hidden"]["id"] != hidden and seen["Names"]["totalEmails"] == 0
-    assert (seen["Hidden>Team"]["role"], seen["Hidden>Team"]["isSubscribed"]) == ("archive", False)
+    assert (seen["Hidden>Team"]["role"], seen["Hidden>Team"]["isSubscribed"]) == ("archive", True)
     before = mailboxes(owner)
-    assert update(user, team, {"isSubscribed": True, "sortOrder": 8}, **there) is None
+    assert update(user, team, {"isSubscribed": False, "sortOrder": 8}, **there) is None
     assert mailboxes(owner) == before
     for id, patch, expected in [(team, {"name": "X"}, "forbidden"), (team, {"role": None}, "forbidden"), (names, {"sortOrder": 1}, "forbidden"),
                                 (hidden, {"sortOrder": 1}, "notFound")]:

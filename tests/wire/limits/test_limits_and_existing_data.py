@@ -96,7 +96,7 @@ def test_usage_follows_a_user_to_another_server_and_back(m):
         c = m.raw(m.members[server + "1"].imap).login(name)
         for command, key in ("CREATE C", "folders"), ("SUBSCRIBE B", "subscriptions"), (f"SETMETADATA B (/shared/a {KILO})", "metadata"):
             no(c.cmd(command)[1], "max_user_" + key)
-    for command in ("DELETE A", "DELETE Extra", "UNSUBSCRIBE A", "CREATE C", "SUBSCRIBE B",
+    for command in ("DELETE A", "DELETE Extra", "UNSUBSCRIBE A", "UNSUBSCRIBE Extra", "CREATE C", "SUBSCRIBE B",
                     f"SETMETADATA B (/shared/a {KILO} /private/a {KILO})"):
         said(c, command)
 

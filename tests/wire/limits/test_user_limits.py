@@ -56,6 +56,7 @@ def test_folders_are_limited_however_they_are_created(m):
     ok(c.cmd("RENAME A A2"))
     for folder in "A2", "B":
         ok(c.cmd(f"DELETE {folder}"))
+    ok(c.cmd("UNSUBSCRIBE Restored"))
     for folder in "xyz":
         ok(c.cmd(f"SUBSCRIBE {folder}"))
     assert (deliver(m, name), count(c, "Sorted")) == (250, 1)

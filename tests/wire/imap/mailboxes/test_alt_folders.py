@@ -46,7 +46,7 @@ def test_the_names_work_in_other_commands(c):
     box = '"Alt Folders/inbox"'
     for command in f"CREATE {box}", f"SUBSCRIBE {box}", f'SETMETADATA {box} (/private/comment "mine")':
         must(c, command)
-    assert must(c, 'LSUB "" *') == [f'* LSUB () "/" {box}']
+    assert set(rows(c.cmd('LIST (SUBSCRIBED) "" *'))) == {"Alt Folders/inbox", *SHOWN.values()}
     assert must(c, f"GETMETADATA {box} /private/comment") == [f'* METADATA {box} (/private/comment "mine")']
     for command in f"UNSUBSCRIBE {box}", f"RENAME {box} Sorted", "DELETE Sorted":
         must(c, command)

@@ -26,7 +26,7 @@ def tree(fronted):
     c.close()
     admin = fronted.raw(fronted.members["backendb1"].imap).login("admin")
     ok(admin.cmd("CREATE away"))
-    ok(admin.cmd("SETACL away ann lrs"))
+    ok(admin.cmd("SETACL away anyone lrs"))
     admin.close()
     yield
     c = fronted.raw(fronted.first.imap).login("ann")

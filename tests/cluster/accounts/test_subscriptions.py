@@ -107,6 +107,21 @@ def test_a_group_subscribes_and_a_former_reader_learns_no_name(site, people):
     assert shown(latecomer) == {f"Shared Folders/{folder}-layoffs"}
 
 
+def test_a_former_reader_who_still_has_an_entry_learns_no_name(people):
+    owner, *readers = people
+    for folder in "Denied", "Reduced":
+        owner.imap(f"CREATE {folder}")
+        for reader in readers:
+            owner.imap(f"SETACL {folder} {reader.name} lr")
+    for reader in readers:
+        assert shown(reader) == {f"Other Users/{owner.name}/{folder}" for folder in ("Denied", "Reduced")}
+        owner.imap(f"SETACL Denied -{reader.name} lr")
+        owner.imap(f"SETACL Reduced {reader.name} p")
+    owner.imap("RENAME Denied Layoffs")
+    owner.imap("RENAME Reduced Merger")
+    assert [shown(reader) for reader in readers] == [set()] * 2
+
+
 def test_the_owner_gains_what_others_create_rename_and_restore(site, people):
     owner, _, deputy = people
     owner.imap("CREATE Hidden")

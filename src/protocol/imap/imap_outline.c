@@ -335,12 +335,13 @@ static bool has_lower_case_letter(struct bytes word)
 	return false;
 }
 
-/* A sentence such as "Please delete my account" begins like a command. */
+/* A sentence such as "Please delete my account" begins like a command. One sign is not enough, because some programs
+ * use random letters as tags, and others write commands in lower case. */
 static bool may_be_prose(const struct outline_head *h, const struct imap_response *answer, bool is_out_of_sync)
 {
-	if (bytes_equal_nocase_str(answer->word, "OK"))
-		return false;
-	return !is_usual_tag(h->tag) || (is_out_of_sync && has_lower_case_letter(h->name));
+	const int signs = !is_usual_tag(h->tag) + has_lower_case_letter(h->name) + is_out_of_sync;
+
+	return signs >= 2 && !bytes_equal_nocase_str(answer->word, "OK");
 }
 
 /* An explanation quotes the command after a colon or in quotes. The parser puts "NAME: " before it. */

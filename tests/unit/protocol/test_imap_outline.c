@@ -21,6 +21,7 @@ struct outline_row {
 
 static const struct outline_row in_sync[] = {
 	{ "a1 STATUS INBOX (PERMFLAGS)\r\n", NULL, "STATUS INBOX (PERMFLAGS) -> BAD STATUS: no such item: PERMFLAGS" },
+	{ "qxzt STATUS INBOX (X)\r\n", NULL, "STATUS INBOX (X) -> BAD STATUS: no such item: X" },
 	{ "7 uid fetch 1:* (BODY.PEEK[HEADER.FIELDS (To)]<0.9>)\r\n", NULL,
 	  "uid fetch 1:* (BODY.PEEK[HEADER.FIELDS (To)]<0.9>) -> OK" },
 	{ "a FETCH 1 (UID)\r\n", "a BAD [UIDREQUIRED] no numbers", "FETCH 1 (UID) -> BAD [UIDREQUIRED] no numbers" },
@@ -133,6 +134,7 @@ static void lines_that_may_be_of_a_message_show_no_arguments(void **state)
 	static const struct outline_row rows[] = {
 		{ "1. Select secret and 4711\r\n", NULL, "Select ... -> BAD" },
 		{ "> delete secret\r\n", "> NO no mailbox secret", "delete ... -> NO" },
+		{ "PLEASE DELETE secret NOW\r\n", NULL, "DELETE ... -> BAD" },
 		{ "a2 STATUS INBOX (X)\r\n", NULL, "STATUS INBOX (X) -> BAD STATUS: no such item: X" },
 		{ "3 select INBOX\r\n", NULL, "select INBOX -> OK" },
 	};

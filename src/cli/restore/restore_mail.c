@@ -211,7 +211,9 @@ static bool restore_kind(struct restoring *r, enum user_data kind, struct fault 
 		note_left_out(r, kind, restore_has_url_keys);
 		break;
 	case USER_RIGHTS:
-		return !r->id.was_deleted || restore_rights_end(r, why);
+		if (r->id.was_deleted && !restore_rights_end(r, why))
+			return false;
+		return !is_user || restore_hidden_folders(r, why);
 	/* These are not read from backups. */
 	case USER_FOLLOWERS:
 	case USER_PRIVATE_STATE:

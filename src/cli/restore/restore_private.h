@@ -185,5 +185,7 @@ bool restore_scripts(struct restoring *r, struct fault *why);
 bool restore_quotas(struct restoring *r, struct fault *why);
 /* All of them if the user has none; otherwise those of the mailboxes that were created. */
 bool restore_subscriptions(struct restoring *r, struct fault *why);
+/* Unsubscribe a completely restored user from the shared folders that they had hidden. They need their rights first. */
+bool restore_hidden_folders(struct restoring *r, struct fault *why);
 
 #endif

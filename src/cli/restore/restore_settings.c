@@ -1,8 +1,10 @@
 /* restore_settings.c - scripts and quotas are set by the administrator, and subscriptions in the user's name. */
 
+#include "follow_plan.h"
 #include "hidden_names.h"
 #include "quota.h"
 #include "restore_private.h"
+#include "store_records.h"
 #include "view_quotas.h"
 #include "view_scripts.h"
 
@@ -110,6 +112,18 @@ static bool lacks_own_subscriptions(struct restoring *r, const struct live_subsc
 	return !live->has_inbox && store_view_is_subscribed(r->v, r->id.from_owner, r->id.from);
 }
 
+/* Borrowed from the backup's view. Empty if there are none. */
+static struct bytes follow_records_in_backup(struct restoring *r)
+{
+	const struct attribute of = { .user = BYTES_LIT(FOLLOW_USER), .name = BYTES_LIT(FOLLOW_RECORDS) };
+	struct bytes records;
+	struct mailbox inbox;
+
+	if (store_view_mailbox(r->v, r->id.from, &inbox, NULL) != STORE_OK)
+		return BYTES_NONE;
+	return store_view_attribute(r->v, inbox.id, &of, &records, NULL) == STORE_OK ? records : BYTES_NONE;
+}
+
 /* WANTED gets the present names of all subscriptions in the backup. */
 static bool subscribe_owner(struct restoring *r, struct restore_session *s, struct map *wanted, struct fault *why)
 {
@@ -118,10 +132,14 @@ static bool subscribe_owner(struct restoring *r, struct restore_session *s, stru
 	struct bytes name;
 	bool ok = imap_client_query(s->client, BYTES_LIT("LSUB \"\" *"), note_subscription, &live, why);
 	const bool wants_all = lacks_own_subscriptions(r, &live);
+	const struct bytes records = follow_records_in_backup(r);
 	size_t count = 0;
 
 	store_view_subscriptions(r->v, r->id.from_owner, &it);
 	while (ok && view_subscriptions_next(&it, &name)) {
+		/* The server makes these again, if the user still has the right. */
+		if (!names_is_in_tree(name, r->id.from) && follow_origin_of(records, name) == FOLLOW_BY_SERVER)
+			continue;
 		ok = restore_identity_mailbox(&r->id, name, &name, why);
 		if (!ok || name.n == 0)
 			continue;
@@ -178,5 +196,44 @@ bool restore_subscriptions(struct restoring *r, struct fault *why)
 	if (ok && map_get(&r->created, r->id.to) != NULL)
 		ok = unsubscribe_owner(r, s, &wanted, why);
 	map_fini(&wanted);
+	return ok || fault_context(why, "the mail is restored, but the subscriptions are not");
+}
+
+struct hidden_search {
+	struct restoring *r;
+	struct restore_session *s;
+	struct bytes records;
+	struct map names;
+};
+
+static void note_formerly_hidden(void *arg, const struct imap_value *word)
+{
+	struct hidden_search *h = arg;
+	struct buffer name = { 0 };
+
+	if (!imap_value_is(word, "LSUB"))
+		return;
+	if (names_to_internal(&h->s->names, imap_value_text(imap_value_after(word, 3)), &name, NULL)) {
+		const struct bytes internal = buffer_bytes(&name);
+		const bool was_seen = follow_origin_of(h->records, internal) != FOLLOW_UNRECORDED;
+
+		if (was_seen && !store_view_is_subscribed(h->r->v, h->r->id.from_owner, internal))
+			(void)map_put(&h->names, internal, h);
+	}
+	buffer_fini(&name);
+}
+
+bool restore_hidden_folders(struct restoring *r, struct fault *why)
+{
+	struct hidden_search h = { .r = r, .records = follow_records_in_backup(r) };
+	bool ok;
+
+	if (h.records.n == 0 || map_get(&r->created, r->id.to) == NULL)
+		return true;
+	h.s = restore_session(r, r->id.to_owner, why);
+	ok = h.s != NULL && imap_client_query(h.s->client, BYTES_LIT("LSUB \"\" *"), note_formerly_hidden, &h, why);
+	MAP_EACH (entry, &h.names)
+		ok = ok && restore_send_for(h.s->client, &h.s->names, "UNSUBSCRIBE", entry.key, BYTES_NONE, why);
+	map_fini(&h.names);
 	return ok || fault_context(why, "the mail is restored, but the subscriptions are not");
 }

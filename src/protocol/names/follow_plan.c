@@ -126,6 +126,20 @@ static void read_follow_records(struct follow_planner *p)
 	}
 }
 
+enum follow_origin follow_origin_of(struct bytes records, struct bytes name)
+{
+	const uint64_t wanted = followed_name_hash(name);
+	struct cursor c = cursor_of(records);
+	uint64_t id, hash;
+	uint8_t choice;
+
+	while (cursor_u64le(&c, &id) && cursor_u64le(&c, &hash) && cursor_u8(&c, &choice)) {
+		if (hash == wanted)
+			return choice == FOLLOW_AUTOMATIC ? FOLLOW_BY_SERVER : FOLLOW_BY_USER;
+	}
+	return FOLLOW_UNRECORDED;
+}
+
 /* Whether the user has subscribed to NAME, and has not meant a folder that has another record. */
 static bool has_chosen_name(const struct follow_planner *p, uint64_t name)
 {

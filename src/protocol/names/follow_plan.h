@@ -59,4 +59,13 @@ struct follow_plan {
 struct follow_plan follow_plan_make(const struct follow_request *request, const struct follow_state *state,
                                     struct arena *a);
 
+enum follow_origin {
+	FOLLOW_UNRECORDED,
+	FOLLOW_BY_USER,   /* the user has subscribed or unsubscribed */
+	FOLLOW_BY_SERVER, /* the server has subscribed them; they may have unsubscribed since */
+};
+
+/* What stored RECORDS say about the folder that the user last saw as NAME. */
+enum follow_origin follow_origin_of(struct bytes records, struct bytes name);
+
 #endif

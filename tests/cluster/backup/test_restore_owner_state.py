@@ -55,14 +55,36 @@ def test_restore_brings_back_seen_quota_and_subscriptions(w):
     run("backup", backup, "-C", w.m.first.config)
     run("user", "delete", "fred", "--purge", "-C", w.config)
     shown = run("restore", "--from", backup, "--user", "fred", "-C", w.config)
-    assert shown.endswith("user.fred: quota restored (STORAGE 500 MESSAGE 70 ANNOTATION-STORAGE 9)\nfred: 4 subscriptions restored\n")
+    assert shown.endswith("user.fred: quota restored (STORAGE 500 MESSAGE 70 ANNOTATION-STORAGE 9)\nfred: 3 subscriptions restored\n")
     fred = w.at("fred")
     assert (unseen(fred, "INBOX"), unseen(fred, "Locked")) == (1, 1)
     assert re.search(r"STORAGE \d+ 500 MESSAGE 4 70 ANNOTATION-STORAGE 0 9", "".join(must(fred, "GETQUOTAROOT INBOX")))
-    assert must(fred, 'LSUB "" *') == subscribed
+    # The right in Bob's folder is not in this server's backup, and the subscription that it had caused ends with it.
+    assert must(fred, 'LSUB "" *') == [line for line in subscribed if "bob/B" not in line]
     # Existing settings are kept, and an administrator's ordinary APPEND leaves the message unread for the owner.
     must(fred, "UNSUBSCRIBE Locked")
     must(w.admin, "SETQUOTA user/fred (STORAGE 900)")
     assert "restored" not in run("restore", "--from", backup, "--user", "fred", "-C", w.config)
     add_read_and_unread(w.admin, "user/fred")
     assert unseen(fred, "INBOX") == 3
+
+
+def test_restore_keeps_the_choices_about_shared_folders(w):
+    def subscribed():
+        return re.findall(r"Shared Folders/(\w+)", "".join(must(w.at("fred"), 'LSUB "" *')))
+    backup = w.m.dir + "/second-backup"
+    run("group", "create", "staff", "fred", "-C", w.config)
+    for name in "closed", "hidden", "shown":
+        run("folder", "create", name, "backendb", "-C", w.config)
+        run("acl", "set", name, "group:staff", "read", "-C", w.config)
+        must(w.admin, f"DELETEACL {name} anyone")
+    assert subscribed() == ["closed", "hidden", "shown"]
+    must(w.at("fred"), 'UNSUBSCRIBE "Shared Folders/hidden"')
+    os.mkdir(backup)
+    run("backup", backup, "-C", w.m.first.config)
+    run("user", "delete", "fred", "--purge", "--wait", "-C", w.config)
+    run("acl", "remove", "closed", "group:staff", "-C", w.config)
+    run("folder", "create", "later", "-C", w.config)
+    run("acl", "set", "later", "group:staff", "read", "-C", w.config)
+    run("restore", "--from", backup, "--user", "fred", "-C", w.config)
+    assert subscribed() == ["later", "shown"]

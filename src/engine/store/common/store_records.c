@@ -236,7 +236,7 @@ const struct record_rules record_table[RECORD_KINDS] = {
 		.is_prefetched = RECORD_NO,
 		.in_move = RECORD_MOVES,
 		.at_cyrus = RECORD_NOT_NEEDED,
-		.in_restore = RECORD_LEFT_OUT,
+		.in_restore = RECORD_REBUILT,
 	},
 };
 

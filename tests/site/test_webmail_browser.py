@@ -1,5 +1,6 @@
 """A user works with Roundcube in a browser, while the master is killed. With ROOST_PICTURES=DIR, screenshots are saved there."""
 import contextlib
+import smtplib
 from pathlib import Path
 
 import pytest
@@ -21,7 +22,7 @@ def site():
     if reason := internet.obstacle():
         pytest.skip(reason)
     with contextlib.closing(internet.Site(Path(scratch.directory("roost-webmail.")))) as site:
-        site.set_up("--webmail")
+        site.set_up("--webmail --privileged-networks 192.0.2.0/24")
         site.add_host("second", "192.0.2.2")
         site.sh("""roost setup --server backenda=second.example.org
                    roost setup invite second.example.org | ssh root@second.example.org roost setup join""")
@@ -137,6 +138,55 @@ def test_the_settings_lead_to_the_account_page(fred):
     fred.driver.switch_to.window(wait_for(lambda: fred.driver.window_handles[1:], "a new tab")[0])
     wait_text(fred.driver, "body", "Log in")
     assert fred.driver.current_url.startswith(ORIGIN + "/account/")
+
+
+def test_a_team_gets_a_mailbox_without_a_shell(site):
+    team, folder = ["tina", "tom", "tess"], "Other Users/info"
+    for name in team:
+        site.add_user(name)
+    admin_password = site.sh("cat /etc/roost/setup/passwords/admin")
+
+    def become(name):
+        driver.get("about:blank")
+        console.forget_cookies()
+        user.log_in(name)
+
+    with site.network(), chromium({internet.PUBLIC_NAME: site.host.address}) as driver:
+        console, user = Page(driver, ORIGIN + ":8443/"), User(driver)
+        console.log_in("admin", admin_password)
+        console.click("Users")
+        console.click("New team mailbox")
+        console.fill({"Address": "info", "Display name": "Front Desk", "Members": "\n".join(team)})
+        console.click("Create mailbox")
+        console.confirm(admin_password)
+        console.wait_text("tbody", "group:info")
+
+        question = site.deliver("info@example.org", body="When do you open?")
+        for name in team:
+            become(name)
+            user.click(f"#mailboxlist a[rel='{folder}']")
+            user.click("#messagelist .subject a", question)
+            user.click("#toolbar-menu a.reply")
+            user.type("#compose-subject", " " + name)
+            user.picture("team")
+            user.click("button.send")
+            answer = site.provider.received("pat@example.net", f"Re: {question} {name}")
+            assert (answer.sender, answer.signers, answer.dmarc) == ("info@example.org", ["example.org"], "pass")
+
+        console.log_in("admin", admin_password)
+        console.click("Groups")
+        console.click("info")
+        console.click("Remove tom")
+        console.click("Remove")
+        console.wait_closed()
+        for name, is_member in ("tom", False), ("tess", True):
+            become(name)
+            assert bool(driver.find_elements("css selector", f"#mailboxlist a[rel='{folder}']")) == is_member
+            user.click("#taskmenu a.compose")
+            wait_text(driver, "#_from", name)
+            assert ("info@example.org" in driver.find_element("id", "_from").text) == is_member
+    with pytest.raises(smtplib.SMTPRecipientsRefused):
+        site.submit("tom", "pat@example.net", "info@example.org")
 
 
 def test_a_second_factor(site):

@@ -11,6 +11,7 @@
 #include "naming.h"
 #include "registry_remote.h"
 #include "send_as.h"
+#include "user_name.h"
 
 struct send_as_update {
 	const struct config *config;
@@ -20,6 +21,19 @@ struct send_as_update {
 	bool has_removed;
 	json_t *result; /* owned */
 };
+
+/* A name without a domain is in the owner's. */
+static const char *completed_deputy_name(struct send_as_update *u, const json_t *typed)
+{
+	const char *text = json_string_value(typed);
+	struct buffer name = { 0 };
+
+	if (strchr(text, '@') != NULL)
+		return text;
+	buffer_add_str(&name, text);
+	buffer_add(&name, user_name_domain(u->config, bytes_of(u->owner.name)));
+	return registry_adopt(u->t, &name);
+}
 
 /* TYPED without the prefix of a group. */
 static struct bytes bare_deputy_name(const char *typed)
@@ -78,7 +92,14 @@ static bool add_typed_deputy(struct send_as_update *u, const char *typed, struct
 static bool remove_typed_deputy(struct send_as_update *u, const char *typed, struct fault *why)
 {
 	struct send_as_entry entry = { "", "" };
+	struct account user;
 
+	/* A deputy who has left the domain is still in the list. */
+	if (account_by_name(u->t, u->config, bytes_of(typed), &user) &&
+	    send_as_remove(u->t, &u->owner, (struct send_as_entry){ user.id, "" })) {
+		u->has_removed = true;
+		return true;
+	}
 	if (!find_typed_deputy(u, typed, &entry, why))
 		return false;
 	if (send_as_remove(u->t, &u->owner, entry))
@@ -93,7 +114,7 @@ static json_t *removed_users_in_groups(struct send_as_update *u)
 	size_t i;
 
 	json_array_foreach (u->request->removals, i, typed) {
-		if (!account_by_name(u->t, u->config, bytes_of(json_string_value(typed)), &user))
+		if (!account_by_name(u->t, u->config, bytes_of(completed_deputy_name(u, typed)), &user))
 			continue;
 		if (send_as_allows(u->t, u->config, &u->owner, &user))
 			(void)json_array_append_new(names, json_string(user.name));
@@ -112,11 +133,11 @@ static bool update_deputies(void *arg, struct registry_txn *t, struct fault *why
 	if (!registry_remote_account(t, u->config, u->request->owner, &u->owner, why))
 		return false;
 	json_array_foreach (u->request->additions, i, typed) {
-		if (!add_typed_deputy(u, json_string_value(typed), why))
+		if (!add_typed_deputy(u, completed_deputy_name(u, typed), why))
 			return false;
 	}
 	json_array_foreach (u->request->removals, i, typed) {
-		if (!remove_typed_deputy(u, json_string_value(typed), why))
+		if (!remove_typed_deputy(u, completed_deputy_name(u, typed), why))
 			return false;
 	}
 	json_decref(u->result);

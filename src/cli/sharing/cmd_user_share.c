@@ -1,5 +1,6 @@
 /* cmd_user_share.c - `roost user share`: opens all of a user's folders, or their INBOX, to a colleague or a group, and
  * shows who can open which. It stores nothing but the folders' rights. */
+#include <stdio.h>
 #include <string.h>
 
 #include "acl_words.h"
@@ -189,6 +190,46 @@ static bool check_sharee(const struct user_sharing *s, const char **who, struct 
 	return true;
 }
 
+static bool has_entry_in_any_folder(const struct user_sharing *s, const char *who)
+{
+	for (size_t i = 0; i < s->folders.count; i++) {
+		if (acl_get_for(s->folders.at[i].acl, s->f->args->config, bytes_of(who)) != 0)
+			return true;
+	}
+	return false;
+}
+
+/* A mistyped name must not look like a removal. A repeated one succeeds, and so does that of a deleted user. */
+static bool check_former_sharee(const struct user_sharing *s, const char *who, struct fault *why)
+{
+	enum grantee_state state;
+
+	if (has_entry_in_any_folder(s, who))
+		return true;
+	if (!grantee_look_up(s->f->args, &who, &state, why))
+		return false;
+	if (state == GRANTEE_UNKNOWN)
+		return fault_set(why, FAULT_CLIENT, "%s is unknown, and has no entry in the folders of %s", who,
+		                 s->owner);
+	return true;
+}
+
+static bool has_entry_for_several(const struct user_sharing *s)
+{
+	for (size_t i = 0; i < s->folders.count; i++) {
+		struct bytes rest = s->folders.at[i].acl, who;
+		acl_rights_t rights;
+
+		while (acl_next_with(s->f->args->config, &rest, &who, &rights)) {
+			const bool is_for_several = acl_is_group(who) || bytes_equal_str(who, "anyone");
+
+			if (is_for_several && (rights & ACL_READ) != 0)
+				return true;
+		}
+	}
+	return false;
+}
+
 /* The directory may learn of the change a moment later, so the result is shown from this copy. */
 static void note_shared_rights(struct user_sharing *s, struct folder *folder, const char *who, acl_rights_t rights)
 {
@@ -208,6 +249,8 @@ static bool change_user_sharing(struct user_sharing *s, struct fault *why)
 	(void)acl_rights_parse(a->config, acl_letters_of_word(bytes_of(a->operands[2])), &rights);
 	if (rights != 0 && !check_sharee(s, &who, why))
 		return false;
+	if (rights == 0 && !check_former_sharee(s, who, why))
+		return false;
 	if (names_same_user(a->config, bytes_of(who), bytes_of(s->owner)))
 		return fault_set(why, FAULT_CLIENT, "%s is the owner", who);
 	inbox_rights = rights == 0 || is_only_inbox ? rights : rights | ACL_NEW_FOLDERS;
@@ -225,6 +268,8 @@ static bool change_user_sharing(struct user_sharing *s, struct fault *why)
 			return fault_context(why, "not all folders were changed; repeat the command");
 		note_shared_rights(s, folder, who, wanted);
 	}
+	if (rights == 0 && !grantee_is_group(who) && has_entry_for_several(s))
+		(void)fprintf(stderr, "warning: the entries of groups and of `anyone` still apply to their members\n");
 	return true;
 }
 
@@ -264,7 +309,8 @@ const struct cli_command roost_user_share = {
 	.usage = "OWNER\n"
 	         "[--only-inbox] OWNER WHO read|write|none",
 	.description = "Gives WHO, a user or `group:NAME` of the same domain, access to all mail folders of OWNER, "
-	               "including those that are created later. This replaces their former rights there. It does not "
+	               "including those that are created later. This replaces their former rights there, but not "
+	               "a denial. With `write` they can also create, rename and delete folders. It does not "
 	               "let them send mail; `roost user send-as` does.\n\n"
 	               "It then lists everybody who has an entry in any of the folders, with the most that it allows.\n\n"
 	               "- `ACCESS`: `read`, `write`, `denied`, or `other` for rights that open nothing, such as posting.\n"
@@ -273,7 +319,8 @@ const struct cli_command roost_user_share = {
 	           "roost user share --only-inbox fred mary read\n"
 	           "roost user share fred",
 	.manual = "sharing.md",
-	.options = OPTIONS({ .name = "--only-inbox", .help = "Share the INBOX, and no other folder." },
+	.options = OPTIONS({ .name = "--only-inbox", 
+		  .help = "Share only the INBOX. Folders that are later created below it get its rights." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.choose_effect = effect_of_user_share,

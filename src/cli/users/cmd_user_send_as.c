@@ -65,7 +65,8 @@ const struct cli_command roost_user_send_as = {
 	               "webmail. They log in as themselves, and the mail counts against their own hourly limit. The right "
 	               "opens none of OWNER's folders.\n"
 	               "\n"
-	               "A NAME is a user, or `group:` and a group of `roost group`. It must be in the domain of OWNER.",
+	               "A NAME is a user, or `group:` and a group of `roost group`. It must be in the domain of OWNER, "
+	               "which can be left out.",
 	.example = "roost user send-as info --add group:staff --add vera\n"
 	           "roost user send-as info --remove vera",
 	.manual = "sending.md",

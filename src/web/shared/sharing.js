@@ -10,7 +10,7 @@ import { notify } from "./notice.js";
 import { badge, button, card, empty, facts, quiet, table } from "./widgets.js";
 
 const ACCESS = { read: "Can read", write: "Can read and change" };
-const SCOPES = { all: "All folders, also new ones", inbox: "Only the inbox" };
+const SCOPES = { all: "All folders, also new ones", inbox: "The inbox, and new folders below it" };
 const UNCHANGED = "unchanged";
 
 export const READ_STATE_HINT = "A message that one person reads is read for all.";

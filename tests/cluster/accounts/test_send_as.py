@@ -78,6 +78,9 @@ def test_the_right_follows_accounts_and_not_names(m):
     assert senders(m, "info@example.org") == {"info", "anna"}
     m.roost("user", "rename", "anna", "anna@other.example")
     assert senders(m, "info@example.org") == {"info"} and send_as(m, "info") == []
+    send_as(m, "info", "--remove", "anna@other.example")
+    m.roost("user", "rename", "anna@other.example", "anna")
+    assert send_as(m, "info") == []
 
 
 def test_the_policy_service_admits_a_group_that_the_map_cannot_list(m):
@@ -137,7 +140,8 @@ def test_users_and_administrators_name_deputies_of_their_own_domain(m):
     assert boss.put(path + "/olga@other.example") == admin.get(path) == {"send_as": ["group:desk@other.example", "olga@other.example"]}
     for refused in path + "/ida", path + "/group:staff", "/users/ida/send-as/olga@other.example":
         boss.refused(403, "PUT", refused)
-    assert "not in the domain" in admin.refused(422, "PUT", path + "/ida")
+    assert "not in the domain" in admin.refused(422, "PUT", path + "/ida@example.org")
+    assert admin.put(path + "/olga") == admin.put(path + "/group:desk") == admin.get(path)
     assert boss.delete(path + "/olga@other.example") == {"send_as": ["group:desk@other.example"]}
     assert senders(m, "help@other.example") == {"help@other.example", "olga@other.example"}
 

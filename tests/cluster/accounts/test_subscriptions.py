@@ -184,6 +184,8 @@ def test_a_team_sees_all_folders_including_later_ones(site, people):
     site.roost("user", "share", "--only-inbox", info.name, f"group:{group}", "read")
     info.imap("CREATE Private")
     assert shown(member) == {theirs}
+    assert "unknown" in site.roost("user", "share", info.name, "mistyped", "none", status=1)
+    assert "still apply" in site.roost("user", "share", info.name, people[1].name, "none")
     site.roost("user", "share", info.name, f"group:{group}", "none")
     assert shown(member) == set()
     for who, complaint in ("nobody", "no user"), ("anyone", "neither"), (info.name, "owner"), ("group:none", "group"):

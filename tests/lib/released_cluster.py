@@ -45,6 +45,11 @@ def seen_by(frontend, user, password=PASSWORD):
     return seen
 
 
+def with_shared_folders_subscribed(lines):
+    """LINES of a release, as they must be now. Each shared folder of the samples is granted to its reader or their group."""
+    return [re.sub(r'^(\* LIST \(\\HasNoChildren)(\) "/" "Other Users/)', r"\1 \\Subscribed\2", line) for line in lines]
+
+
 def seen_by_users(frontend):
     """Everything that each user can read by IMAP and ManageSieve, as lines."""
     return {user: seen_by(frontend, user) for user in [*USERS, "reader"]}

@@ -115,7 +115,7 @@ static bool lacks_own_subscriptions(struct restoring *r, const struct live_subsc
 /* Borrowed from the backup's view. Empty if there are none. */
 static struct bytes follow_records_in_backup(struct restoring *r)
 {
-	const struct attribute of = { .user = BYTES_LIT(FOLLOW_USER), .name = BYTES_LIT(FOLLOW_RECORDS) };
+	const struct attribute of = { .user = BYTES_LIT(FOLLOW_USER), .name = BYTES_LIT(FOLLOW_FOLDERS) };
 	struct bytes records;
 	struct mailbox inbox;
 

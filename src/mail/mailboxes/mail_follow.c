@@ -9,7 +9,7 @@
 #include "store_records.h"
 #include "store_set.h"
 
-/* A conflict means that another session of the user has just committed a plan. */
+/* A conflict means that the user's other connection has just committed a plan. */
 #define MAX_FOLLOW_ATTEMPTS 4
 
 struct following {
@@ -116,7 +116,7 @@ static bool read_followed_subscriptions(struct following *f, struct store_view *
 /* OK; NO_MAILBOX: there is nothing to follow; FAILED. */
 static enum store_result read_follow_state(struct following *f, struct store_view *v, struct follow_state *state_r)
 {
-	const struct attribute of = { .user = BYTES_LIT(FOLLOW_USER), .name = BYTES_LIT(FOLLOW_RECORDS) };
+	const struct attribute of = { .user = BYTES_LIT(FOLLOW_USER), .name = BYTES_LIT(FOLLOW_FOLDERS) };
 	struct bytes records;
 	struct mailbox inbox;
 	enum store_result result = store_view_mailbox(v, f->inbox, &inbox, NULL);

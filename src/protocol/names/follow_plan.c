@@ -260,7 +260,7 @@ static void leave_gone_folders(struct follow_planner *p)
 	}
 }
 
-/* Mail programs unsubscribe from names that they find missing. That is no choice of the user about the folder. */
+/* Clients unsubscribe from names that they find missing. That is no choice of the user about the folder. */
 static void forget_missing_name(struct follow_planner *p)
 {
 	struct follow_record *r = map_get_u64(&p->by_former_name, followed_name_hash(p->request->name));

@@ -363,7 +363,7 @@ class Year:
 
     @step(2)
     def restore_folder(self):
-        """A mail program ends the subscription when it deletes a folder."""
+        """A client ends the subscription when it deletes a folder."""
         if self.forgets or not (owner := self.somebody()):
             return False
         self.pause_clients()

@@ -13,7 +13,7 @@ from roost import Raw, roost
 
 def assert_unchanged(frontend, shown):
     for user, lines in released_cluster.seen_by_users(frontend).items():
-        assert lines == shown["users"][user], user
+        assert lines == released_cluster.with_shared_folders_subscribed(shown["users"][user]), user
 
 
 @pytest.fixture(params=["level-5", "level-6"])

@@ -21,6 +21,7 @@ from imap_source import mail
 from machines import revision
 from queue_copies import CopyingHost
 from registry import connect, wait_for_wall
+from released_cluster import with_shared_folders_subscribed
 from released_imports import NAMES, SWITCHED, UNSWITCHED, Imports
 from released_site import LEDGER_USER, ORIGINAL_DIR, ORIGINAL_HOST, USERS, ReleasedSite
 from roost import ROOT, wait_for
@@ -40,7 +41,10 @@ def stored(request):
     with tarfile.open(f"{ROOT}/tests/released/{request.param}.tar.xz") as tar:
         tar.extractall(m.dir)
     with open(f"{m.dir}/shown.json") as f:
-        yield m, json.load(f)
+        shown = json.load(f)
+    for seen in shown["users"].values():
+        seen["imap"] = with_shared_folders_subscribed(seen["imap"])
+    yield m, shown
     m.stop()
 
 

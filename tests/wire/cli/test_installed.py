@@ -58,7 +58,7 @@ def test_a_sample_passes_the_check(root, role):
 @pytest.mark.parametrize("typed, offered", [("reb", "rebalance rebuild"), ("user de", "del delete"), ("user delete fred --p", "--purge"),
                                             ("verify --r", "--rate"), ("config check x --role f", "frontend"), ("status -C s", ""),
                                             ("config check --role = b", "backend"), ("user -C file del fred --", "--help"),
-                                            ("help user sh", "show"), ("help st", "standby status"), ("user list --j", "--json")])
+                                            ("help user sh", "share show"), ("help st", "standby status"), ("user list --j", "--json")])
 def test_completion(root, typed, offered):
     script = '. "$0"; COMP_WORDS=(roost "$@"); COMP_CWORD=$#; _roost; echo "${COMPREPLY[*]}"'
     assert run("bash", "-ec", script, root / "usr/share/bash-completion/completions/roost", *typed.split()).stdout == offered + "\n"

@@ -95,7 +95,7 @@ def test_rules(site):
     assert result(site, "user", "senders", "ann", "--block", "example.com") == {"senders": [{"action": "block", "sender": "example.com"}]}
     assert result(site, "user", "send-as", "ann") == {"send_as": []}
     assert result(site, "user", "share", "ann") == {"shares": []}
-    assert result(site, "folder", "read-state", "user/ann") == {"read_state": "separate"}
+    assert result(site, "folder", "read-state", "user/ann") == {"folder": "user/ann", "read_state": "separate"}
 
 
 def test_sources(site, tmp_path):

@@ -185,14 +185,14 @@ static enum store_result run_follow(struct store_turn *turn, struct intent *inte
 
 	if (result != STORE_OK)
 		return result;
-	if (!bytes_equal(own_record_of(turn, inbox.id, FOLLOW_USER, FOLLOW_RECORDS, a), in->old_records))
+	if (!bytes_equal(own_record_of(turn, inbox.id, FOLLOW_USER, FOLLOW_FOLDERS, a), in->old_records))
 		return STORE_CONFLICT;
 	for (size_t i = 0; i < plan->added_count; i++) {
 		result = set_subscription(turn, in->user, plan->added[i], true);
 		if (result == STORE_FAILED || result == STORE_NO_SPACE)
 			return result;
 	}
-	result = set_follow_record(turn, in->inbox, FOLLOW_RECORDS, plan->records, a);
+	result = set_follow_record(turn, in->inbox, FOLLOW_FOLDERS, plan->records, a);
 	for (size_t i = 0; result == STORE_OK && i < plan->removed_count; i++)
 		result = set_subscription(turn, in->user, plan->removed[i], false);
 	return result;

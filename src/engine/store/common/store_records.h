@@ -30,7 +30,7 @@
 #define REMAINS_DELETION_MARK \
 	"deletion"                   /* of a mailbox: the number of the last deletion of a user that included it \
 	                              */
-#define FOLLOW_RECORDS "folders"     /* of an INBOX: the records of its user */
+#define FOLLOW_FOLDERS "folders"     /* of an INBOX: the records of its user */
 #define FOLLOW_UNDELETED "undeleted" /* of a mailbox: it differs after each undeletion */
 
 enum record_kind {

@@ -3,6 +3,7 @@
 #include "account_records.h"
 #include "account_rules.h"
 #include "address.h"
+#include "colleagues.h"
 #include "group.h"
 #include "json_values.h"
 #include "private_entries.h"
@@ -214,19 +215,42 @@ static json_t *records_in_backup(struct restoring *r, const char *prefix)
 	return s.records;
 }
 
+static bool hide_restored_alias(void *name, struct registry_txn *t, struct fault *why)
+{
+	(void)why;
+	if (registry_get(t, ALIAS_RECORDS, bytes_of(name)) != NULL)
+		registry_set_flag(registry_edit(t, ALIAS_RECORDS, bytes_of(name)), COLLEAGUES_HIDDEN, true);
+	return true;
+}
+
+/* An alias that was left out of the domain's address book stays out. */
+static bool restore_alias(struct restoring *r, const char *user, char *name, const json_t *former, struct fault *why)
+{
+	bool is_added;
+
+	if (!user_data_add_alias(r->id.config, user, name, restore_omissions(r), &is_added, why))
+		return false;
+	if (!is_added)
+		return true;
+	printer_text(r->out, "%s: alias %s restored\n", user, name);
+	return !json_get_flag(former, COLLEAGUES_HIDDEN) ||
+	       registry_remote_once(r->id.config, hide_restored_alias, name, why);
+}
+
 bool restore_aliases(struct restoring *r, struct fault *why)
 {
 	const char *user = arena_str(&r->id.arena, r->id.to_owner);
 	json_t *aliases = records_in_backup(r, arena_printf(&r->id.arena, ALIAS_INDEX_RECORDS "%.*s/",
 	                                                    BYTES_FMT(r->id.account)));
-	bool ok = true, is_added;
+	json_t *records = records_in_backup(r, ALIAS_RECORDS);
+	bool ok = true;
 
 	for (void *at = json_object_iter(aliases); ok && at != NULL; at = json_object_iter_next(aliases, at)) {
-		ok = user_data_add_alias(r->id.config, user, json_object_iter_key(at), restore_omissions(r), &is_added,
-		                         why);
-		if (is_added)
-			printer_text(r->out, "%s: alias %s restored\n", user, json_object_iter_key(at));
+		char *name = arena_str(&r->id.arena, bytes_of(json_object_iter_key(at)));
+
+		ok = restore_alias(r, user, name, json_object_get(records, name), why);
 	}
+	json_decref(records);
 	json_decref(aliases);
 	return ok || fault_context(why, "the mail is restored, but the aliases are not");
 }

@@ -196,7 +196,7 @@ static const struct registry_rules *find_purge_step(uint64_t position)
 /* A field that is not listed here is removed, so a new one cannot be forgotten. */
 static void strip_account(struct registry_txn *t, struct account *a)
 {
-	static const char kept[] = "name state server partition generation created disabled room";
+	static const char kept[] = "name state server partition generation created disabled room hidden";
 	json_t *record = account_edit(t, a), *value;
 	const char *field;
 	void *next;

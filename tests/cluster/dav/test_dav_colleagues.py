@@ -7,6 +7,7 @@ import jmap
 from api import Api, basic
 from dav import Client, card, document, prop, unfold
 from roost import PASSWORD, wait_for
+from tools import run
 
 pytestmark = pytest.mark.sanitized
 USING = [*jmap.USING, jmap.URN + "contacts"]
@@ -112,6 +113,20 @@ def test_the_book_follows_the_domains_accounts(m, reader):
 
     m.roost("domain", "set", "one.example", "--no-address-book")
     assert ann.members(ann.addressbooks) == [ann.addressbook] and ann.get(path).status == 404
+
+
+def test_a_restore_after_a_purge_shows_nothing_that_was_hidden(m, reader, tmp_path):
+    add_domain(m, "back.example", "ann", "shy")
+    m.roost("user", "set", "shy@back.example", "--hidden")
+    m.roost("alias", "add", "open@back.example", "ann@back.example")
+    m.roost("alias", "add", "secret@back.example", "ann@back.example", "--hidden")
+    run("backup", str(tmp_path), "-C", m.members["backenda1"].config)
+    for name in "ann@back.example", "shy@back.example":
+        m.roost("user", "delete", name, "--purge", "--wait")
+        m.roost("restore", "--from", str(tmp_path), "--user", name)
+    m.create_account("new@back.example")
+    assert local_parts(reader("new@back.example")) == {"ann", "open", "new"}
+    assert m.json("alias", "show", "secret@back.example")["aliases"][0]["hidden"]
 
 
 def test_the_default_domain_leaves_out_privileged_accounts(m, reader):

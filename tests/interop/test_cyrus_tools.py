@@ -64,7 +64,7 @@ def test_cyradm(site, daemon):
 
 def test_cyradm_as_a_user(daemon):
     cyradm(daemon, [("cm --specialuse \\\\Junk Bad", ""), ("lm --specialuse", "Bad .*Junk"), ("sub Bad", ""), ("lm --subscribed", "Bad"),
-                    ("unsub Bad", ""), ("lm --subscribed", ""), ("dm Bad", "")], "--authz", "fred")
+                    ("unsub Bad", ""), ("lm --subscribed", r"\A(?!.*Bad)"), ("dm Bad", "")], "--authz", "fred")
 
 
 def visit(tool, port, user, commands, want):

@@ -306,8 +306,8 @@ const struct cli_command roost_user_share = {
 	.name = "user share",
 	.summary = "Show or change who can open a user's folders",
 	.operands = "OWNER [WHO] [ACCESS]",
-	.usage = "OWNER\n"
-	         "[--only-inbox] OWNER WHO read|write|none",
+	.usage = "OWNER [--json] [-C FILE | --murder DIR]\n"
+	         "OWNER WHO read|write|none [--only-inbox] [--json] [-C FILE | --murder DIR]",
 	.description = "Gives WHO, a user or `group:NAME` of the same domain, access to all mail folders of OWNER, "
 	               "including those that are created later. This replaces their former rights there, but not "
 	               "a denial. With `write` they can also create, rename and delete folders. It does not "

@@ -50,6 +50,13 @@ static bool is_complete(const json_t *story)
 	return !json_get_flag(story, "cut") && json_array_size(json_object_get(story, "events")) <= MAX_EVENTS;
 }
 
+/* The members that a trace and a recording have in common. */
+static json_t *describe_story(const json_t *story)
+{
+	return json_pack("{s:o, s:o, s:b}", "events", newest_items(story, "events"), "hosts",
+	                 newest_items(story, "hosts"), "complete", is_complete(story));
+}
+
 static json_t *trace(struct api_call *call)
 {
 	const bool has_people = api_text(call, "user") != NULL || api_text(call, "from") != NULL;
@@ -61,9 +68,8 @@ static json_t *trace(struct api_call *call)
 	story = result_or_partial(call, api_run_route(call), "hosts");
 	if (story == NULL)
 		return NULL;
-	result = json_pack("{s:o, s:o, s:o, s:b}", "events", newest_items(story, "events"), "last_seen",
-	                   newest_items(story, "last_seen"), "hosts", newest_items(story, "hosts"), "complete",
-	                   is_complete(story));
+	result = describe_story(story);
+	(void)json_object_set_new(result, "last_seen", newest_items(story, "last_seen"));
 	json_decref(story);
 	return result;
 }
@@ -74,9 +80,8 @@ static json_t *get_recording(struct api_call *call)
 
 	if (recording == NULL)
 		return NULL;
-	result = json_pack("{s:O, s:o, s:o, s:b}", "until", json_object_get(recording, "until"), "events",
-	                   newest_items(recording, "events"), "hosts", newest_items(recording, "hosts"), "complete",
-	                   is_complete(recording));
+	result = describe_story(recording);
+	(void)json_object_set(result, "until", json_object_get(recording, "until"));
 	json_decref(recording);
 	if (call->caller.domain != NULL)
 		(void)json_object_del(result, "hosts");

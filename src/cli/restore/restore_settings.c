@@ -115,13 +115,11 @@ static bool lacks_own_subscriptions(struct restoring *r, const struct live_subsc
 /* Borrowed from the backup's view. Empty if there are none. */
 static struct bytes follow_records_in_backup(struct restoring *r)
 {
-	const struct attribute of = { .user = BYTES_LIT(FOLLOW_USER), .name = BYTES_LIT(FOLLOW_FOLDERS) };
-	struct bytes records;
 	struct mailbox inbox;
 
 	if (store_view_mailbox(r->v, r->id.from, &inbox, NULL) != STORE_OK)
 		return BYTES_NONE;
-	return store_view_attribute(r->v, inbox.id, &of, &records, NULL) == STORE_OK ? records : BYTES_NONE;
+	return store_view_value(r->v, inbox.id, 0, BYTES_LIT(FOLLOW_USER), BYTES_LIT(FOLLOW_FOLDERS));
 }
 
 /* WANTED gets the present names of all subscriptions in the backup. */

@@ -4,9 +4,8 @@
 #include <string.h>
 
 #include "group.h"
+#include "principal_list.h"
 #include "registry_remote.h"
-
-#define GRANTEE_GROUP_PREFIX "group:"
 
 struct grantee_search {
 	const struct args *args;
@@ -17,7 +16,7 @@ struct grantee_search {
 
 bool grantee_is_group(const char *who)
 {
-	return bytes_starts(bytes_of(who), BYTES_LIT(GRANTEE_GROUP_PREFIX));
+	return bytes_starts(bytes_of(who), BYTES_LIT(PRINCIPAL_GROUP_PREFIX));
 }
 
 static bool find_grantee(void *arg, struct registry_txn *t, struct fault *why)
@@ -27,7 +26,7 @@ static bool find_grantee(void *arg, struct registry_txn *t, struct fault *why)
 	struct account account;
 
 	if (grantee_is_group(s->who)) {
-		const struct bytes name = group_name(t, config, bytes_of(s->who + strlen(GRANTEE_GROUP_PREFIX)));
+		const struct bytes name = group_name(t, config, bytes_of(s->who + strlen(PRINCIPAL_GROUP_PREFIX)));
 
 		s->is_known = registry_get(t, GROUP_RECORDS, name) != NULL;
 		return true;

@@ -143,11 +143,7 @@ enum follow_origin follow_origin_of(struct bytes records, struct bytes name)
 /* Whether the user has subscribed to NAME, and has not meant a folder that has another record. */
 static bool has_chosen_name(const struct follow_planner *p, uint64_t name)
 {
-	const struct follow_record *former = map_get_u64(&p->by_former_name, name);
-
-	if (subscription_with_hash(p, name) == NULL)
-		return false;
-	return former == NULL;
+	return subscription_with_hash(p, name) != NULL && map_get_u64(&p->by_former_name, name) == NULL;
 }
 
 /* A subscription that the user has made outlasts its folder (RFC 9051 section 6.3.7), and applies to the next one. */

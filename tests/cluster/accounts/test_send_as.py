@@ -1,13 +1,14 @@
 """Users who send as another user: the command, the MTA's maps, JMAP and the API (docs/reference/sending.md)."""
 import contextlib
 import json
+import signal
 
 import pytest
 
 import registry
 from addresses import AliasSite
 from api import Api, basic
-from jmap import Client
+from jmap import Client, JmapCluster
 from mta import Smtp
 from policy import Submission, ask_policy
 from roost import PASSWORD, free_port, wait_for
@@ -128,6 +129,30 @@ def test_jmap_has_the_identity_until_the_removal(m):
         assert len(hana.call("Identity/get")["list"]) == 1 and m.ask("owners", "hana") == "OK []"
         assert s.refusal(draft)["type"] == "forbiddenFrom"
         assert "no longer yours" in s.wait_until_final(later)["deliveryStatus"][s.to]["smtpReply"] and len(s.sent()) == 1
+
+
+def test_the_right_and_its_removal_hold_after_a_failover_and_moves():
+    m = JmapCluster({"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, **DOMAINS).start()
+    try:
+        m.roost("user", "create", "desk", "backenda")
+        with contextlib.closing(m.new_user("backenda")) as deputy, contextlib.closing(m.new_user("backenda")) as former:
+            send_as(m, "desk", "--add", deputy.name, "--add", former.name)
+            send_as(m, "desk", "--remove", former.name)
+
+            def check():
+                allowed, refused = Sender(m, deputy), Sender(m, former)
+                [identity] = [one for one in deputy.call("Identity/get")["list"] if one["email"] == "desk@example.org"]
+                allowed.submit(allowed.draft(From="desk@example.org"), identityId=identity["id"])
+                assert allowed.wait_for_mail()[0].sender == "desk@example.org"
+                assert refused.refusal(refused.draft(From="desk@example.org"))["type"] == "forbiddenFrom"
+
+            m.wait_master().kill(signal.SIGKILL)
+            check()
+            for name in "desk", deputy.name, former.name:
+                m.roost("user", "move", name, "backendb")
+                check()
+    finally:
+        m.stop()
 
 
 def test_users_and_administrators_name_deputies_of_their_own_domain(m):

@@ -1,6 +1,6 @@
-/* identity.c - Identity (RFC 8621 section 6). The user's address, each of their aliases and each user as whom they may
- * send have a default identity, of which only the user's changes are stored. Those that the user has created are stored
- * completely. */
+/* identity.c - Identity (RFC 8621 section 6). The user's address, each of their aliases and each user that they may
+ * send as have a default identity, of which only the user's changes are stored. Those that the user has created are
+ * stored completely. */
 #include <inttypes.h>
 
 #include "address.h"
@@ -84,7 +84,7 @@ static json_t *default_addresses(struct call *c, json_t **name_r)
 	return all.list;
 }
 
-/* The name and the email of each user as whom this one may send. The array lasts as long as the call. */
+/* The name and the email of each user that this one may send as. The array lasts as long as the call. */
 static json_t *represented_users(struct call *c)
 {
 	struct registry_txn *t = registry_read();

@@ -27,9 +27,8 @@
 #define FOLLOW_USER "-follow"             /* follow_plan.h */
 
 #define QUOTA_ANNOTATIONS_NAME "annotations"
-#define REMAINS_DELETION_MARK \
-	"deletion"                   /* of a mailbox: the number of the last deletion of a user that included it \
-	                              */
+/* Of a mailbox: the number of the last deletion of a user that included it. */
+#define REMAINS_DELETION_MARK "deletion"
 #define FOLLOW_FOLDERS "folders"     /* of an INBOX: the records of its user */
 #define FOLLOW_UNDELETED "undeleted" /* of a mailbox: it differs after each undeletion */
 

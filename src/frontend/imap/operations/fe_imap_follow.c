@@ -20,7 +20,7 @@ struct followed_server {
 struct fe_following {
 	struct fe_operation operation;
 	struct fe_imap *session;
-	struct names names; /* without the rights of a domain's administrator, to whom no folder is granted by them */
+	struct names names; /* without the rights of a domain's administrator, which subscribe them to nothing */
 	struct bytes inbox;
 	const char *home;
 	struct follow_request request;

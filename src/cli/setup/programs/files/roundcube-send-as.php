@@ -1,5 +1,5 @@
 <?php
-// From `roost setup --webmail`: gives a user an identity for each owner, which is a user as whom they may send, and chooses
+// From `roost setup --webmail`: gives a user an identity for each owner, which is a user that they may send as, and chooses
 // it for replies. The identities are ordinary ones, so the user can edit them, and they grant nothing: Postfix decides.
 
 class roost_send_as
@@ -36,7 +36,7 @@ class roost_send_as
         $list = str_starts_with($reply, 'OK ') ? json_decode(substr($reply, 3), true) : null;
 
         if (!is_array($list)) {
-            rcube::raise_error("Roost: $user: the frontend has not listed the users as whom they may send", true);
+            rcube::raise_error("Roost: $user: the frontend has not listed the users that they may send as", true);
             return null;
         }
         return array_map(fn ($owner) => [$owner['email'], $owner['name']], array_column($list, null, 'id'));

@@ -35,10 +35,10 @@ OUTSIDE = "192.0.2.99"   # the DNS server, and the provider example.net
 STRANGER = "192.0.2.66"  # no domain allows it to send
 CLIENT = "192.0.2.77"    # the users' clients
 PUBLIC_NAME = "mail.example.org"
-PROGRAMS = """ca-certificates caddy certbot curl dns-root-data etcd-server keepalived libsasl2-modules nginx opendkim pebble php-fpm postfix
+PROGRAMS = """ca-certificates caddy certbot clamav-daemon curl dns-root-data etcd-server keepalived libsasl2-modules nginx opendkim pebble php-fpm postfix
     postfix-mta-sts-resolver procps redis-server roundcube roundcube-plugins roundcube-sqlite3 rspamd tzdata unbound""".split()
 # A host behaves as if these were not installed, until a test or setup starts them.
-STOPPED = "caddy etcd nginx opendkim php*-fpm rspamd".split()
+STOPPED = "caddy clamav-daemon clamav-freshclam etcd nginx opendkim php*-fpm rspamd".split()
 # Unbound answers for the addresses of documentation itself, unless it is told otherwise. It must not deny a name that a test has just added.
 UNBOUND = 'server:\n root-hints: "/etc/unbound/root.hints"\n local-zone: "2.0.192.in-addr.arpa." nodefault\n do-ip6: no\n aggressive-nsec: no\n harden-below-nxdomain: no\n'
 

@@ -38,6 +38,7 @@ static const char *const story_sentences[TRACE_KINDS] = {
 	[TRACE_DELETED] = "mailbox {mbox} deleted" BY_WHOM OF_MANY,
 	[TRACE_PURGED] = "the deleted mailbox {mbox} was removed permanently",
 	[TRACE_DEPARTED] = "mailbox {mbox} moved to another server or partition",
+	[TRACE_JUDGED] = "[for {to}: ]{why}[; score {score}][: {symbols}]",
 	[TRACE_COMMAND_REFUSED] =
 		"refused a command of {user} at {client}[ ({program})][ in {mbox}]: {command} -> {why}",
 	[TRACE_COMMAND_RECORDED] = "{client}[ ({program})]: {command} -> {why}[, {dur} s]",

@@ -28,6 +28,7 @@ const char *const trace_events[TRACE_KINDS] = {
 	[TRACE_DELETED] = "mail.mailbox.deleted",
 	[TRACE_PURGED] = "mail.mailbox.purged",
 	[TRACE_DEPARTED] = "mail.mailbox.departed",
+	[TRACE_JUDGED] = "mail.message.judged",
 	[TRACE_GAP] = "mail.record.gap",
 	[TRACE_COMMAND_REFUSED] = "mail.command.refused",
 	[TRACE_COMMAND_RECORDED] = "mail.command.recorded",
@@ -69,6 +70,15 @@ const char *const trace_text_keys[TRACE_TEXTS] = {
 	[TRACE_SERVER] = "server",
 	[TRACE_WHY] = "why",
 	[TRACE_RCPT_ID] = "rcpt_id",
+	[TRACE_AUTHOR] = "author",
+	[TRACE_SUBJECT] = "subject",
+	[TRACE_OUTCOME] = "outcome",
+	[TRACE_REASON] = "reason",
+	[TRACE_SCOPE] = "scope",
+	[TRACE_RULE] = "rule",
+	[TRACE_VERIFIED] = "verified",
+	[TRACE_SCORE] = "score",
+	[TRACE_SYMBOLS] = "symbols",
 };
 
 const char *const trace_number_keys[TRACE_NUMBERS] = {

@@ -31,6 +31,7 @@ enum trace_kind {
 	TRACE_DELETED,
 	TRACE_PURGED,
 	TRACE_DEPARTED,
+	TRACE_JUDGED,
 	TRACE_GAP,
 	/* Of IMAP clients: */
 	TRACE_COMMAND_REFUSED,
@@ -75,6 +76,16 @@ enum trace_text {
 	TRACE_SERVER,
 	TRACE_WHY,
 	TRACE_RCPT_ID,
+	TRACE_AUTHOR, /* the address in From */
+	TRACE_SUBJECT,
+	/* Of TRACE_JUDGED, whose TRACE_WHY is the reason as a sentence: */
+	TRACE_OUTCOME,
+	TRACE_REASON,
+	TRACE_SCOPE,    /* of the rule that has decided: "site", a domain or "user" */
+	TRACE_RULE,     /* its sender or kind of attachment */
+	TRACE_VERIFIED, /* "yes" or "no": whether SPF or DKIM vouches for the author */
+	TRACE_SCORE,
+	TRACE_SYMBOLS, /* the spam filter's rules that have matched */
 	TRACE_TEXTS,
 };
 

@@ -423,7 +423,7 @@ enum filter_outcome filter_run(struct filter *f, bool may_block)
 	bool is_decided;
 
 	arena_fini(&f->arena);
-	f->decision = (struct append_decision){ .is_rejected = false };
+	f->decision = (struct append_decision){ .is_spam = f->is_spam };
 	f->marked = f->keeps_in;
 	f->input.closing = NULL;
 	f->input.muted_scripts = 0;

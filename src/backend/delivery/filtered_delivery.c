@@ -318,6 +318,8 @@ static void trace_notice(const struct filtering *x, const struct append_target *
 		.text = { [TRACE_ID] = o->id,
 	                  [TRACE_MSGID] = o->msgid,
 	                  [TRACE_FROM] = o->sender,
+	                  [TRACE_AUTHOR] = o->author,
+	                  [TRACE_SUBJECT] = o->subject,
 	                  [TRACE_TO] = target->recipient,
 	                  [TRACE_QUEUE] = o->queue,
 	                  [TRACE_CLIENT] = o->client,

@@ -36,8 +36,10 @@ void lmtp_describe(const struct client *c, struct intent_origin *o)
 const struct intent_origin *lmtp_origin(const struct lmtp_session *s, struct arena *a)
 {
 	struct intent_origin *o = client_origin(&s->client, a);
+	const struct bytes message = bytes_from(buffer_bytes(&s->body), s->body_start);
 
-	trace_header_read(bytes_from(buffer_bytes(&s->body), s->body_start), &o->msgid, &o->queue);
+	trace_header_describe(message, a, &o->author, trace_records_subjects() ? &o->subject : NULL);
+	trace_header_read(message, &o->msgid, &o->queue);
 	o->msgid = arena_copy(a, o->msgid);
 	o->queue = arena_copy(a, o->queue);
 	o->sender = s->from.n > 0 ? arena_copy(a, s->from) : BYTES_LIT("<>");
@@ -60,6 +62,8 @@ void lmtp_verdict(struct lmtp_session *s, const struct intent_origin *o, struct 
 			.text = { [TRACE_ID] = o->id,
 		                  [TRACE_MSGID] = o->msgid,
 		                  [TRACE_FROM] = o->sender,
+		                  [TRACE_AUTHOR] = o->author,
+		                  [TRACE_SUBJECT] = o->subject,
 		                  [TRACE_TO] = recipient,
 		                  [TRACE_USER] = buffer_bytes(&user),
 		                  [TRACE_QUEUE] = o->queue,

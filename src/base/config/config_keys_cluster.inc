@@ -187,6 +187,8 @@
 	  "Name Message-IDs, senders and recipients in the log, in events and in the record for `roost trace`" },
 	{ "trace_size", "BF", CONFIG_NUMBER, "256M", 0, 1ull << 34, "B", KEY_RELOAD | KEY_OF_DAEMON,
 	  "Size of the record for `roost trace`; 0: none is kept" },
+	{ "trace_subjects", "BF", CONFIG_SWITCH, "no", 0, 0, NULL, KEY_RELOAD,
+	  "Record the subjects of messages for `roost trace`. They are never logged" },
 	{ "loops", "BF", CONFIG_NUMBER, "0", 0, 256, NULL, KEY_RESTART | KEY_OF_DAEMON,
 	  "Threads that serve connections; 0: one per core" },
 

@@ -7,6 +7,7 @@
 #include "alloc.h"
 #include "fe_lmtp_session.h"
 #include "fe_waiting_mail.h"
+#include "trace.h"
 #include "trace_header.h"
 
 struct fe_lmtp_waiter {
@@ -16,11 +17,16 @@ struct fe_lmtp_waiter {
 
 static void name_message(struct fe_lmtp *s)
 {
-	struct bytes msgid, queue;
+	struct bytes msgid, queue, author, subject = BYTES_NONE;
+	struct arena a = { 0 };
 
 	trace_header_read(buffer_bytes(&s->body), &msgid, &queue);
 	buffer_add(&s->msgid, msgid);
 	buffer_add(&s->queue, queue);
+	trace_header_describe(buffer_bytes(&s->body), &a, &author, trace_records_subjects() ? &subject : NULL);
+	buffer_add(&s->author, author);
+	buffer_add(&s->subject, subject);
+	arena_fini(&a);
 	if (!s->is_over_size && s->no_room == NULL)
 		s->size = s->body.n;
 }

@@ -37,6 +37,8 @@ void fe_lmtp_reset(struct fe_lmtp *s)
 	buffer_fini(&s->from);
 	buffer_fini(&s->waiting);
 	buffer_fini(&s->msgid);
+	buffer_fini(&s->author);
+	buffer_fini(&s->subject);
 	buffer_fini(&s->queue);
 	buffer_fini(&s->body);
 	(void)inflight_set(&s->fe->inflight, &s->share, 0);
@@ -81,6 +83,8 @@ void fe_lmtp_verdict(struct fe_lmtp *s, struct bytes recipient, const struct fe_
 		.text = { [TRACE_ID] = bytes_of(s->id),
 	                  [TRACE_MSGID] = buffer_bytes(&s->msgid),
 	                  [TRACE_FROM] = s->from.n > 0 ? buffer_bytes(&s->from) : BYTES_LIT("<>"),
+	                  [TRACE_AUTHOR] = buffer_bytes(&s->author),
+	                  [TRACE_SUBJECT] = buffer_bytes(&s->subject),
 	                  [TRACE_TO] = recipient,
 	                  [TRACE_USER] = buffer_bytes(&user),
 	                  [TRACE_QUEUE] = buffer_bytes(&s->queue),

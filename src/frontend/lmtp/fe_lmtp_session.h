@@ -51,7 +51,7 @@ struct fe_lmtp {
 	char id[FRONTEND_ID_SIZE];
 	char refusal_id[FRONTEND_ID_SIZE]; /* ID at the first refusal, since the message changes ID; empty: none */
 	uint64_t mail_ns, size;
-	struct buffer msgid, queue;
+	struct buffer msgid, queue, author, subject;
 };
 
 static inline struct fe_lmtp *fe_lmtp_of(struct line_session *line)

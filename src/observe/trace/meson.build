@@ -5,4 +5,6 @@ layer_sources += files(
   'trace_header.c',
   'trace_line.c',
   'trace_search.c',
+  'trace_sender.c',
 )
+layer_deps = [dep_idn2]

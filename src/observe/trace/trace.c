@@ -16,10 +16,12 @@
 #include "log.h"
 #include "thread.h"
 #include "trace_files.h"
+#include "utf8.h"
 
 #define TRACE_WAITING_MAX (32u << 20)
 #define TRACE_REST_NS 20000000
 #define TRACE_FLUSH_MS 1000
+#define MAX_RECORDED_SUBJECT 250 /* bytes */
 
 static struct {
 	const struct config *_Atomic config; /* NULL: not started */
@@ -49,7 +51,7 @@ static void log_trace_line(const struct trace_line *l, bool to_listeners)
 	struct log_field fields[(int)TRACE_TEXTS + TRACE_NUMBERS + 1], *f = fields;
 
 	for (size_t i = 0; i < TRACE_TEXTS; i++) {
-		if (l->text[i].n > 0)
+		if (l->text[i].n > 0 && i != TRACE_SUBJECT)
 			*f++ = LOG_BYTES(trace_text_keys[i], l->text[i]);
 	}
 	for (size_t i = 0; i < TRACE_NUMBERS; i++) {
@@ -187,17 +189,37 @@ struct bytes trace_censor(struct bytes text)
 	return bytes_find(text, '@') < text.n && hides_addresses() ? BYTES_NONE : text;
 }
 
+bool trace_records_subjects(void)
+{
+	return trace_is_on() && config_switch(tracer.config, "trace_subjects") && !hides_addresses();
+}
+
+static struct bytes recorded_subject(struct bytes subject)
+{
+	if (subject.n == 0 || !trace_records_subjects())
+		return BYTES_NONE;
+	subject = bytes_sub(subject, 0, MAX_RECORDED_SUBJECT);
+	return bytes_sub(subject, 0, utf8_valid_prefix(subject));
+}
+
+static void hide_addresses(struct trace_line *l)
+{
+	/* The reason names the rule, which may be a domain without an @. */
+	l->text[TRACE_WHY] = l->text[TRACE_RULE].n > 0 ? BYTES_NONE : trace_censor(l->text[TRACE_WHY]);
+	l->text[TRACE_QUEUE] = trace_censor(l->text[TRACE_QUEUE]);
+	l->text[TRACE_MSGID] = l->text[TRACE_FROM] = l->text[TRACE_TO] = BYTES_NONE;
+	l->text[TRACE_AUTHOR] = l->text[TRACE_RULE] = BYTES_NONE;
+}
+
 void trace_add(struct buffer *lines, const struct trace_line *l)
 {
 	struct trace_line told = *l;
 
 	if (!trace_is_of_mta(l))
 		told.time_us = (uint64_t)clock_wall_us();
-	if (hides_addresses()) {
-		told.text[TRACE_MSGID] = told.text[TRACE_FROM] = told.text[TRACE_TO] = BYTES_NONE;
-		told.text[TRACE_WHY] = trace_censor(told.text[TRACE_WHY]);
-		told.text[TRACE_QUEUE] = trace_censor(told.text[TRACE_QUEUE]);
-	}
+	if (hides_addresses())
+		hide_addresses(&told);
+	told.text[TRACE_SUBJECT] = recorded_subject(told.text[TRACE_SUBJECT]);
 	trace_line_write(lines, &told);
 }
 

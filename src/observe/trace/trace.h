@@ -13,6 +13,8 @@ bool trace_start(const struct config *config, const char *fallback_dir, struct f
 /* Write what waits. No other thread uses these functions any more. Allowed without a start. */
 void trace_stop(void);
 bool trace_is_on(void);
+/* Otherwise the subject of each line is dropped, so a caller need not decode it. Subjects are never logged. */
+bool trace_records_subjects(void);
 
 /* L has happened just now. Only an event of the MTA has a time of its own. */
 void trace_tell(const struct trace_line *l);

@@ -2,7 +2,10 @@
  * fields are of other hosts. */
 #include "trace_header.h"
 
-#include "mime.h"
+#include "mime_syntax.h"
+
+#define MAX_DESCRIBED_FIELD 4096 /* bytes of From or Subject that are read */
+#define MAX_AUTHOR 320
 
 struct bytes trace_bare_msgid(struct bytes field)
 {
@@ -58,4 +61,31 @@ void trace_header_read(struct bytes message, struct bytes *msgid_r, struct bytes
 	*msgid_r = trace_bare_msgid(mime_field(header, "Message-ID"));
 	if (queue_r != NULL)
 		*queue_r = queue_id_of(mime_field(header, "Received"));
+}
+
+static void add_first_author(struct buffer *to, const struct mime_address *address)
+{
+	if (to->n > 0 || address->mailbox.n == 0 || address->host.n == 0)
+		return;
+	if (address->mailbox.n + address->host.n >= MAX_AUTHOR)
+		return;
+	buffer_add(to, address->mailbox);
+	buffer_add_u8(to, '@');
+	buffer_add(to, address->host);
+}
+
+void trace_header_describe(struct bytes message, struct arena *a, struct bytes *author_r, struct bytes *subject_r)
+{
+	const struct bytes header = mime_header_of(bytes_sub(message, 0, TRACE_HEADER_MAX));
+	struct buffer text = { 0 };
+
+	mime_each_address(bytes_sub(mime_field(header, "From"), 0, MAX_DESCRIBED_FIELD), add_first_author, &text);
+	*author_r = arena_copy(a, buffer_bytes(&text));
+	if (subject_r != NULL) {
+		buffer_clear(&text);
+		charset_decode_header(bytes_sub(mime_field(header, "Subject"), 0, MAX_DESCRIBED_FIELD), &text);
+		mime_squeeze(&text, 0);
+		*subject_r = arena_copy(a, bytes_trim(buffer_bytes(&text)));
+	}
+	buffer_fini(&text);
 }

@@ -176,6 +176,17 @@ bool trace_line_read(struct bytes text, struct arena *a, struct trace_line *l_r)
 	return l_r->kind != TRACE_KINDS;
 }
 
+struct bytes trace_line_field(struct bytes text, enum trace_text field)
+{
+	const size_t length = strlen(trace_text_keys[field]);
+	char key[32] = " ";
+
+	memcpy(key + 1, trace_text_keys[field], length);
+	key[length + 1] = '=';
+	text = bytes_from(text, bytes_search(text, bytes_make(key, length + 2)) + length + 2);
+	return bytes_cut(&text, ' ');
+}
+
 bool trace_is_of_mta(const struct trace_line *l)
 {
 	return l->kind >= TRACE_MTA_OPENED;

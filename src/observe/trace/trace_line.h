@@ -121,6 +121,9 @@ void trace_line_write(struct buffer *to, const struct trace_line *l);
  * an unknown kind. */
 bool trace_line_read(struct bytes text, struct arena *a, struct trace_line *l_r);
 
+/* The value of FIELD in the line TEXT, still escaped. This is much faster than reading the line. */
+struct bytes trace_line_field(struct bytes text, enum trace_text field);
+
 bool trace_is_of_mta(const struct trace_line *l);
 /* Whether L is about a mailbox with all its messages. */
 bool trace_is_of_mailbox(const struct trace_line *l);

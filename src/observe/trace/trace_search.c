@@ -4,7 +4,10 @@
 
 #include <stdlib.h>
 
+#include "mime.h"
+#include "percent.h"
 #include "trace_files.h"
+#include "trace_sender.h"
 
 #define TRACE_FOUND_MAX (4u << 20)
 #define MAX_FOUND_REFUSALS 200 /* more would bury the user's mail */
@@ -32,36 +35,117 @@ static bool read_term_kind(struct bytes word, enum term_kind *kind_r)
 	return false;
 }
 
-bool trace_search_add(struct trace_search *s, struct bytes term)
+static bool add_exact_term(struct trace_search *s, struct bytes kind, struct bytes value, struct bytes rest)
 {
-	const struct bytes kind = bytes_cut(&term, ' '), value = bytes_cut(&term, ' ');
 	struct trace_term read = { .kind = TERM_MAILBOX }, *t;
-	const bool ok = bytes_equal_str(kind, "message") ? bytes_to_u64(term, UINT32_MAX, &read.uid)
-	                                                 : term.n == 0 && read_term_kind(kind, &read.kind);
+	const bool ok = bytes_equal_str(kind, "message") ? bytes_to_u64(rest, UINT32_MAX, &read.uid)
+	                                                 : rest.n == 0 && read_term_kind(kind, &read.kind);
 
-	if (!ok || value.n == 0 || s->count == TRACE_TERMS_MAX)
+	if (!ok)
 		return false;
 	s->wants_refusals |= read.kind == TERM_USER;
 	s->wants_recording |= read.kind == TERM_RECORDING;
 	t = arena_alloc(&s->arena, sizeof(*t));
 	*t = read;
 	t->next = map_put(&s->terms, value, t);
-	if (s->count < TRACE_FEW_TERMS)
-		s->first[s->count] = arena_copy(&s->arena, value);
+	if (s->exact_count < TRACE_FEW_TERMS)
+		s->first[s->exact_count] = arena_copy(&s->arena, value);
+	s->exact_count++;
+	return true;
+}
+
+static void add_sender_term(struct trace_search *s, struct map *senders, struct bytes value)
+{
+	struct buffer folded = { 0 };
+
+	trace_sender_fold(percent_decode(value, &s->arena), &folded);
+	(void)map_put(senders, buffer_bytes(&folded), s);
+	buffer_fini(&folded);
+}
+
+static void add_subject_term(struct trace_search *s, struct bytes value)
+{
+	struct buffer folded = { 0 };
+
+	mime_casemap(percent_decode(value, &s->arena), &folded);
+	s->subject = arena_adopt(&s->arena, &folded);
+}
+
+bool trace_search_add(struct trace_search *s, struct bytes term)
+{
+	const struct bytes kind = bytes_cut(&term, ' '), value = bytes_cut(&term, ' ');
+
+	if (value.n == 0 || s->count == TRACE_TERMS_MAX)
+		return false;
+	if (term.n == 0 && bytes_equal_str(kind, "sender"))
+		add_sender_term(s, &s->senders, value);
+	else if (term.n == 0 && bytes_equal_str(kind, "judged"))
+		add_sender_term(s, &s->judged, value);
+	else if (term.n == 0 && bytes_equal_str(kind, "subject") && s->subject.n == 0)
+		add_subject_term(s, value);
+	else if (!add_exact_term(s, kind, value, term))
+		return false;
 	s->count++;
 	return true;
 }
 
+static bool is_line_of_kind(struct bytes text, enum trace_kind kind)
+{
+	(void)bytes_cut(&text, ' ');
+	return bytes_starts(text, bytes_of(trace_events[kind]));
+}
+
+/* The folded value of FIELD in the line TEXT. It is valid until the next call. */
+static struct bytes folded_field(struct trace_search *s, struct bytes text, enum trace_text field)
+{
+	struct bytes value = trace_line_field(text, field);
+	struct arena a = { 0 };
+
+	if (bytes_find(value, '%') < value.n)
+		value = percent_decode(value, &a);
+	buffer_clear(&s->folded);
+	if (field == TRACE_SUBJECT)
+		mime_casemap(value, &s->folded);
+	else
+		trace_sender_fold(value, &s->folded);
+	arena_fini(&a);
+	return buffer_bytes(&s->folded);
+}
+
+static bool has_sender_in(struct trace_search *s, struct bytes text, enum trace_text field, const struct map *senders)
+{
+	if (senders->n == 0)
+		return false;
+	for (struct bytes rest = folded_field(s, text, field); rest.n > 0; rest = trace_sender_widen(rest)) {
+		if (map_get(senders, rest) != NULL)
+			return true;
+	}
+	return false;
+}
+
+static bool matches_folded_term(struct trace_search *s, struct bytes text)
+{
+	struct bytes subject;
+
+	if (has_sender_in(s, text, TRACE_FROM, &s->senders) || has_sender_in(s, text, TRACE_AUTHOR, &s->senders))
+		return true;
+	if (s->judged.n > 0 && is_line_of_kind(text, TRACE_JUDGED) && has_sender_in(s, text, TRACE_AUTHOR, &s->judged))
+		return true;
+	if (s->subject.n == 0)
+		return false;
+	subject = folded_field(s, text, TRACE_SUBJECT);
+	return bytes_search(subject, s->subject) < subject.n;
+}
+
 static bool may_match(const struct trace_search *s, struct bytes text)
 {
-	if (s->count > TRACE_FEW_TERMS)
+	if (s->exact_count > TRACE_FEW_TERMS)
 		return true;
-	for (size_t i = 0; i < s->count; i++) {
+	for (size_t i = 0; i < s->exact_count; i++) {
 		if (bytes_search(text, s->first[i]) < text.n)
 			return true;
 	}
-	(void)bytes_cut(&text, ' ');
-	return bytes_starts(text, bytes_of(trace_events[TRACE_GAP]));
+	return is_line_of_kind(text, TRACE_GAP);
 }
 
 static bool field_matches(const struct trace_search *s, const struct trace_line *l, enum trace_text field,
@@ -98,13 +182,16 @@ static bool line_matches(const struct trace_search *s, const struct trace_line *
 static void search_line(void *arg, struct bytes text)
 {
 	struct trace_search *s = arg;
+	const bool has_folded_term = matches_folded_term(s, text);
 	struct trace_line l;
 
-	if ((s->oldest_us != 0 && !may_match(s, text)) || !trace_line_read(text, NULL, &l))
+	if (s->oldest_us != 0 && !has_folded_term && !may_match(s, text))
+		return;
+	if (!trace_line_read(text, NULL, &l))
 		return;
 	if (s->oldest_us == 0)
 		s->oldest_us = l.time_us;
-	if (!line_matches(s, &l))
+	if (!has_folded_term && !line_matches(s, &l))
 		return;
 	if (s->found.n > TRACE_FOUND_MAX) {
 		const size_t half = s->found.n / 2;
@@ -145,11 +232,12 @@ static bool add_found_refusals(struct trace_search *s, const char *dir, struct f
 	struct trace_search refusals = *s;
 	bool ok;
 
-	refusals.found = (struct buffer){ 0 };
+	refusals.found = refusals.folded = (struct buffer){ 0 };
 	ok = search_trace_record(&refusals, dir, TRACE_OF_REFUSALS, why);
 	buffer_add(&s->found, last_found_lines(buffer_bytes(&refusals.found), MAX_FOUND_REFUSALS));
 	s->oldest_us = refusals.oldest_us;
 	buffer_fini(&refusals.found);
+	buffer_fini(&refusals.folded);
 	return ok;
 }
 
@@ -165,6 +253,9 @@ bool trace_search_run(struct trace_search *s, const char *dir, struct fault *why
 void trace_search_fini(struct trace_search *s)
 {
 	map_fini(&s->terms);
+	map_fini(&s->senders);
+	map_fini(&s->judged);
+	buffer_fini(&s->folded);
 	arena_fini(&s->arena);
 	buffer_fini(&s->found);
 	*s = (struct trace_search){ 0 };

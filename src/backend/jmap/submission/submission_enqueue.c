@@ -17,6 +17,7 @@
 #include "send_limit.h"
 #include "sending.h"
 #include "trace.h"
+#include "trace_header.h"
 
 #define MAX_WAITING_SUBMISSIONS 200
 #define MAX_WAITING_SUBMISSION_BYTES (256u << 20) /* the message that passes it is accepted */
@@ -125,13 +126,16 @@ static bool prepare_submission_mailbox(struct call *c, struct mailbox *m_r)
 static void log_new_submission(struct call *c, const struct new_submission *s)
 {
 	struct trace_line l = submission_trace_line(TRACE_SUBMITTED, s->object, bytes_of(c->head.user), s->message);
+	struct arena a = { 0 };
 
 	log_event(LOG_INFO, "outbox.job.submitted", LOG_BYTES("job", l.text[TRACE_JOB]), LOG_STR("user", c->head.user),
 	          LOG_STR("client", c->head.peer), LOG_BYTES("from", trace_censor(l.text[TRACE_FROM])),
 	          LOG_U64("recipients", json_object_size(json_object_get(s->object, "deliveryStatus"))));
 	l.text[TRACE_CLIENT] = bytes_of(c->head.peer);
 	l.text[TRACE_VIA] = bytes_of(c->task.via);
+	trace_header_describe(s->message, &a, &l.text[TRACE_AUTHOR], &l.text[TRACE_SUBJECT]);
 	trace_tell(&l);
+	arena_fini(&a);
 }
 
 /* It lasts as long as the call. */

@@ -14,6 +14,7 @@
 #include "policy.h"
 #include "queue_link.h"
 #include "separation.h"
+#include "trace.h"
 #include "user_name.h"
 
 struct trace_request {
@@ -33,6 +34,8 @@ static void reject_trace_request(struct trace_request *q, unsigned status, const
 {
 	if (status == 401)
 		http_add_field(q->exchange, "WWW-Authenticate", BYTES_LIT(ADMIN_TRACE_CHALLENGE));
+	if (status == 401 || status == 501)
+		http_add_field(q->exchange, TRACE_FOLDED_TERMS_FIELD, BYTES_LIT(TRACE_FOLDED_TERMS));
 	http_respond_line(q->exchange, status, reason);
 	q->exchange = NULL;
 }
@@ -55,6 +58,7 @@ static void send_work_result(struct trace_session *s)
 		add_number_field(q, "Roost-Oldest", s->search.oldest_us);
 		add_number_field(q, "Roost-Lost", s->lost);
 		http_add_field(q->exchange, "Roost-Cut", bytes_of(s->search.is_cut ? "yes" : "no"));
+		http_add_field(q->exchange, "Roost-Subjects", bytes_of(trace_records_subjects() ? "yes" : "no"));
 	}
 	http_respond_buffer(q->exchange, 200, HTTP_PLAIN_TEXT, &s->search.found);
 	q->exchange = NULL;

@@ -4,6 +4,7 @@
 #include "alloc.h"
 #include "http_stream.h"
 #include "line_session.h"
+#include "trace.h"
 
 enum { TRACE_SEARCHING = LINE_OWNERS };
 
@@ -27,8 +28,9 @@ static void answer_search(struct trace_session *s)
 		return;
 	if (s->has_succeeded) {
 		conn_write(s->conn, buffer_bytes(&s->search.found));
-		line_session_replyf(line, "+OK %llu %llu %s", (unsigned long long)s->search.oldest_us,
-		                    (unsigned long long)s->lost, s->search.is_cut ? "cut" : "all");
+		line_session_replyf(line, "+OK %llu %llu %s%s", (unsigned long long)s->search.oldest_us,
+		                    (unsigned long long)s->lost, s->search.is_cut ? "cut" : "all",
+		                    trace_records_subjects() ? " subjects" : "");
 	} else {
 		line_session_replyf(line, "-ERR %s", s->why.what);
 	}

@@ -87,6 +87,7 @@ static void trace_decision(struct turn_tracer *t, const struct append_target *ta
 {
 	const struct append_decision *d = target->decision;
 
+	t->common.text[TRACE_OUTCOME] = d->is_spam ? BYTES_LIT("junk") : BYTES_NONE;
 	if (d->filing_count == 0 && !d->is_rejected) {
 		const struct trace_line l = line_about(t, TRACE_DISCARDED, target->mailbox, 0);
 
@@ -95,6 +96,7 @@ static void trace_decision(struct turn_tracer *t, const struct append_target *ta
 	for (size_t i = 0; i < d->filing_count; i++)
 		trace_target(t, bytes_equal(d->filings[i].mailbox, target->mailbox) ? TRACE_DELIVERED : TRACE_FILED,
 		             &d->filings[i]);
+	t->common.text[TRACE_OUTCOME] = BYTES_NONE;
 }
 
 static void trace_append(struct turn_tracer *t, const struct intent_append *in)
@@ -323,6 +325,8 @@ static struct trace_line line_of_origin(const struct intent_origin *o)
 		.text = { [TRACE_ID] = o->id,
 		          [TRACE_MSGID] = o->msgid,
 		          [TRACE_FROM] = o->sender,
+		          [TRACE_AUTHOR] = o->author,
+		          [TRACE_SUBJECT] = o->subject,
 		          [TRACE_USER] = o->user,
 		          [TRACE_QUEUE] = o->queue,
 		          [TRACE_JOB] = o->job,

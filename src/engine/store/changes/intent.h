@@ -176,6 +176,7 @@ struct append_decision {
 	bool may_return;      /* the outbox may bring mail to INBOX: OVER_QUOTA if that is over its quota already */
 	bool reads_recipient; /* the scripts may decide differently for another address of the user */
 	bool keeps_elsewhere; /* `keep` means another mailbox than the target's */
+	bool is_spam;         /* for the log only */
 	struct append_target *filings; /* on this partition; OUTBOX_NAME may be one */
 	size_t filing_count;
 	const struct append_memory {
@@ -518,7 +519,7 @@ struct intent_answer {
 
 /* Who wants it, for the log (docs/reference/trace.md). Any text may be empty. */
 struct intent_origin {
-	struct bytes id, user, client, via, sender, msgid, queue, job;
+	struct bytes id, user, client, via, sender, msgid, queue, job, author, subject;
 	struct bytes authcid; /* who has logged in as USER, unless that was a proxy */
 	uint64_t began_ns;    /* clock_mono_ns() */
 };

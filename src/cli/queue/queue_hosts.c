@@ -59,7 +59,7 @@ static void *ask_queue_host(void *arg)
 	struct queue_host *h = arg;
 	struct buffer body = { 0 };
 	struct admin_link link;
-	const enum admin_link_state state = admin_link_open(&link, h->all->config, h->node, &h->why);
+	const enum admin_link_state state = admin_link_open(&link, h->all->config, h->node, 0, &h->why);
 
 	h->state = QUEUE_HOST_FAILED;
 	if (state == ADMIN_LINK_LEGACY)

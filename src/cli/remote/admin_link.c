@@ -9,6 +9,7 @@
 #include "alloc.h"
 #include "http_head.h"
 #include "imap_admin.h"
+#include "trace_search.h"
 
 /* An empty BODY makes it the anonymous request. */
 void admin_link_post(const struct admin_link *link, const char *path, struct bytes body, uint64_t timeout_ms,
@@ -60,7 +61,7 @@ bool admin_link_explain(const struct admin_link *link, const struct http_respons
 }
 
 enum admin_link_state admin_link_open(struct admin_link *link_r, const struct config *config,
-                                      const struct cluster_node *node, struct fault *why)
+                                      const struct cluster_node *node, uint64_t timeout_ms, struct fault *why)
 {
 	enum admin_link_state state = ADMIN_LINK_READY;
 	struct http_response r;
@@ -70,13 +71,17 @@ enum admin_link_state admin_link_open(struct admin_link *link_r, const struct co
 		(void)fault_set(why, FAULT_OPERATOR, "%s", node->is_up ? "it has no admin_listen" : "it is down");
 		return ADMIN_LINK_FAILED;
 	}
+	if (timeout_ms == 0)
+		timeout_ms = ADMIN_LINK_CONNECT_MS;
 	link_r->is_tls = !imap_admin_options(config, &node->at, SERVICE_ADMIN).is_plain;
-	admin_link_post(link_r, "/trace", BYTES_NONE, ADMIN_LINK_CONNECT_MS, &r);
+	admin_link_post(link_r, "/trace", BYTES_NONE, timeout_ms, &r);
 	if (!link_r->is_tls && r.status == 403) {
 		http_response_fini(&r);
 		link_r->is_tls = true;
-		admin_link_post(link_r, "/trace", BYTES_NONE, ADMIN_LINK_CONNECT_MS, &r);
+		admin_link_post(link_r, "/trace", BYTES_NONE, timeout_ms, &r);
 	}
+	link_r->has_folded_terms = bytes_has_word(http_head_field(buffer_bytes(&r.head), TRACE_FOLDED_TERMS_FIELD),
+	                                          BYTES_LIT("sender"));
 	if (r.status == 405 || r.tunnel_status == 405 || r.status == 501) {
 		state = ADMIN_LINK_LEGACY;
 	} else if (r.status != 401 || !bytes_equal_str(http_head_field(buffer_bytes(&r.head), "WWW-Authenticate"),

@@ -15,6 +15,7 @@ struct admin_link {
 	const struct services *at;
 	const char *address;
 	bool is_tls;
+	bool has_folded_terms; /* it can search its trace by any sender and by subject */
 };
 
 enum admin_link_state {
@@ -23,9 +24,10 @@ enum admin_link_state {
 	ADMIN_LINK_FAILED, /* WHY is set */
 };
 
-/* Find out, without credentials, whether NODE accepts such requests, and whether they need TLS. */
+/* Find out, without credentials, whether NODE accepts such requests, and whether they need TLS. TIMEOUT_MS 0 is
+ * ADMIN_LINK_CONNECT_MS. */
 enum admin_link_state admin_link_open(struct admin_link *link_r, const struct config *config,
-                                      const struct cluster_node *node, struct fault *why);
+                                      const struct cluster_node *node, uint64_t timeout_ms, struct fault *why);
 /* Send BODY as the administrator. TIMEOUT_MS 0 is that of other commands. The caller calls http_response_fini(). */
 void admin_link_post(const struct admin_link *link, const char *path, struct bytes body, uint64_t timeout_ms,
                      struct http_response *response_r);

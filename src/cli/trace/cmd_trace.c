@@ -20,14 +20,24 @@ static void begin_with_mailbox(struct story *s, struct bytes name)
 	buffer_fini(&internal);
 }
 
-static void begin_with_people(struct story *s, const char *user, const char *sender)
+/* People copy an address with its brackets. "<>" is the sender of bounces. */
+static struct bytes bare_sender(struct bytes text)
 {
+	const struct bytes bare = trace_bare_msgid(text);
+
+	return bare.n > 0 ? bare : text;
+}
+
+static void begin_with_search(struct story *s, const struct args *a)
+{
+	const char *user = args_text(a, "--user");
 	struct buffer name = { 0 };
 	struct fault why;
 
 	if (user != NULL && !cluster_spell_user(s->config, bytes_of(user), &name, &why))
 		(void)fprintf(stderr, "warning: the user's name may be stored in another spelling: %s\n", why.what);
-	story_add_people(s, arena_copy(&s->arena, name.n > 0 ? buffer_bytes(&name) : bytes_of(user)), bytes_of(sender));
+	story_add_search(s, arena_copy(&s->arena, name.n > 0 ? buffer_bytes(&name) : bytes_of(user)),
+	                 bare_sender(bytes_of(args_text(a, "--from"))), bytes_of(args_text(a, "--subject")));
 	buffer_fini(&name);
 }
 
@@ -51,13 +61,23 @@ static int tell_story(struct story *s, bool is_json)
 	(void)fwrite(out.p, 1, out.n, stdout);
 	buffer_fini(&out);
 	cluster_fini(&c);
-	return story_has_all_hosts(s) ? s->event_count == 0 : EXIT_TRACE_INCOMPLETE;
+	if (!story_has_all_hosts(s))
+		return EXIT_TRACE_INCOMPLETE;
+	if (s->event_count > 0)
+		return 0;
+	return story_has_limited_host(s) ? EXIT_TRACE_INCOMPLETE : 1;
 }
 
 static bool check_trace(const struct args *a, struct fault *why)
 {
-	return a->count + args_has(a, "--mailbox") + (args_has(a, "--user") || args_has(a, "--from")) == 1 ||
-	       fault_set(why, FAULT_CLIENT, "give either ID or --mailbox, or search with --user and --from");
+	const bool is_search = args_has(a, "--user") || args_has(a, "--from") || args_has(a, "--subject");
+
+	if (a->count + args_has(a, "--mailbox") + is_search != 1)
+		return fault_set(why, FAULT_CLIENT,
+		                 "give either ID or --mailbox, or search with --user, --from and --subject");
+	if (bytes_ends(bare_sender(bytes_of(args_text(a, "--from"))), BYTES_LIT("@")))
+		return fault_set(why, FAULT_CLIENT, "a sender has the form name@example.org or example.org");
+	return true;
 }
 
 static int run_trace(const struct args *a)
@@ -71,7 +91,7 @@ static int run_trace(const struct args *a)
 	else if (args_has(a, "--mailbox"))
 		begin_with_mailbox(&s, bytes_of(args_text(a, "--mailbox")));
 	else
-		begin_with_people(&s, args_text(a, "--user"), args_text(a, "--from"));
+		begin_with_search(&s, a);
 	if (s.term_count > 0) {
 		status = tell_story(&s, a->out->is_json);
 	} else {
@@ -89,9 +109,10 @@ const struct cli_command roost_trace = {
 	.operands = "[ID]",
 	.usage = "ID [--json] [-C FILE | --murder DIR]\n"
 	         "--mailbox NAME [--json] [-C FILE | --murder DIR]\n"
-	         "[--user NAME] [--from ADDRESS] [--json] [-C FILE | --murder DIR]",
+	         "[--user NAME] [--from SENDER] [--subject TEXT] [--json] [-C FILE | --murder DIR]",
 	.description = "Collects the records of all frontends and members. ID is a Message-ID, the id in an LMTP "
-	               "reply, or the MTA's queue id.\n\n"
+	               "reply, or the MTA's queue id. The options `--user`, `--from` and `--subject` can be combined, and "
+	               "ignore the case of letters.\n\n"
 	               "The exit status is 1 if nothing was found, and 3 if a host did not respond or runs a version "
 	               "that is too old.",
 	.example = "roost trace '<offer@example.org>'",
@@ -102,8 +123,11 @@ const struct cli_command roost_trace = {
 		{ .name = "--user", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "List the mail that this user has received or sent, the changes that they have made, and their "
 		          "IMAP commands that were refused." },
-		{ .name = "--from", .value = "ADDRESS", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
-		  .help = "List the mail from this envelope sender." },
+		{ .name = "--from", .value = "SENDER", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "List the mail from this address, or from this domain and its subdomains. It may be the sender "
+		          "of the envelope or the one in `From`." },
+		{ .name = "--subject", .value = "TEXT", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "List the mail whose subject contains this text. Subjects are recorded only with `trace_subjects`." },
 		OPTION_JSON,
 		OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,

@@ -6,6 +6,7 @@
 
 #include "arena_grow.h"
 #include "trace_search.h"
+#include "trace_sender.h"
 
 #define STORY_ROUNDS_MAX 64
 
@@ -42,18 +43,45 @@ void story_add_mailbox(struct story *s, struct bytes mailbox)
 	(void)add_story_term(s, "mailbox", mailbox, 0);
 }
 
-void story_add_people(struct story *s, struct bytes user, struct bytes sender)
+static struct bytes folded_story_sender(struct story *s, struct bytes sender)
+{
+	struct buffer folded = { 0 };
+
+	trace_sender_fold(sender, &folded);
+	return arena_adopt(&s->arena, &folded);
+}
+
+/* The hosts are asked for only one of the three, which earlier releases know if it is the user. */
+void story_add_search(struct story *s, struct bytes user, struct bytes sender, struct bytes subject)
 {
 	s->is_of_mailbox = true;
 	s->user = user;
-	s->sender = sender;
-	(void)add_story_term(s, user.n > 0 ? "user" : "from", bytes_sub(user.n > 0 ? user : sender, 0, TRACE_VALUE_MAX),
-	                     0);
+	s->sender = folded_story_sender(s, sender);
+	s->subject = subject;
+	s->has_folded_terms = user.n == 0;
+	if (user.n > 0) {
+		(void)add_story_term(s, "user", user, 0);
+	} else if (subject.n > 0) {
+		(void)add_story_term(s, "subject", subject, 0);
+	} else {
+		(void)add_story_term(s, "sender", sender, 0);
+		buffer_add_str(&s->older_terms, "from ");
+		trace_value_write(&s->older_terms, sender);
+		buffer_add_str(&s->older_terms, "\r\n");
+	}
+}
+
+struct bytes story_add_judged(struct story *s, struct bytes sender)
+{
+	s->is_of_mailbox = s->is_of_frontends = s->has_folded_terms = true;
+	if (sender.n > 0)
+		(void)add_story_term(s, "judged", sender, 0);
+	return folded_story_sender(s, sender);
 }
 
 void story_add_recording(struct story *s, struct bytes account)
 {
-	s->is_of_mailbox = s->is_of_recording = true;
+	s->is_of_mailbox = s->is_of_recording = s->is_of_frontends = true;
 	(void)add_story_term(s, "recording", account, 0);
 }
 
@@ -94,7 +122,7 @@ static void follow_names(struct story *s, struct story_event *e)
 	/* The id of an IMAP command is also that of other messages. */
 	if (bytes_equal_str(text[TRACE_VIA], "LMTP") || trace_is_of_mta(&e->line))
 		story_add_name(s, text[TRACE_ID]);
-	if (trace_is_of_mta(&e->line))
+	if (trace_is_of_mta(&e->line) || bytes_equal_str(text[TRACE_VIA], "filter"))
 		story_add_name(s, text[TRACE_QUEUE]);
 	note_place(s, &e->line, true, e->line.number[TRACE_OLD_UID]);
 	note_place(s, &e->line, false, e->line.number[TRACE_UID]);
@@ -163,32 +191,6 @@ static void replay_story(struct story *s)
 	}
 }
 
-/* Of the events of one queue id, only one names the user who has submitted the message, and only some the sender. */
-static void follow_queue_ids(struct story *s)
-{
-	for (size_t i = s->event_count; i-- > 0;) {
-		const struct trace_line *l = &s->events[i].line;
-
-		if (trace_is_of_mta(l) && (s->user.n == 0 || l->kind == TRACE_MTA_OPENED))
-			story_add_name(s, l->text[TRACE_QUEUE]);
-	}
-}
-
-/* The queue ids have also found the deliveries to other users. */
-static void keep_events_of_people(struct story *s)
-{
-	size_t kept = 0;
-
-	for (size_t i = 0; i < s->event_count; i++) {
-		const struct trace_line *l = &s->events[i].line;
-
-		if ((s->sender.n == 0 || bytes_equal_nocase(l->text[TRACE_FROM], s->sender)) &&
-		    (s->user.n == 0 || trace_is_of_mta(l) || bytes_equal(l->text[TRACE_USER], s->user)))
-			s->events[kept++] = s->events[i];
-	}
-	s->event_count = kept;
-}
-
 /* The delivery's id and the reply's class if E defers or refuses a delivery; otherwise empty. */
 static struct bytes verdict_key(struct story *s, const struct story_event *e)
 {
@@ -221,7 +223,7 @@ static void hide_repeated_verdicts(struct story *s)
 
 void story_follow(struct story *s)
 {
-	const bool is_of_people = s->user.n + s->sender.n > 0;
+	const bool is_search = s->user.n + s->sender.n + s->subject.n > 0;
 
 	for (size_t round = 0; s->terms.n > 0 && round < STORY_ROUNDS_MAX; round++) {
 		story_ask(s);
@@ -229,12 +231,14 @@ void story_follow(struct story *s)
 			qsort(s->events, s->event_count, sizeof(*s->events), compare_story_events);
 		if (!s->is_of_mailbox)
 			replay_story(s);
-		else if (is_of_people && round == 0)
-			follow_queue_ids(s);
+		else if (is_search && round == 0)
+			story_add_found_messages(s);
 	}
 	story_join_mta_events(s);
-	if (is_of_people)
-		keep_events_of_people(s);
+	story_share_header_fields(s);
+	if (is_search)
+		story_keep_wanted_events(s);
+	story_hide_repeated_decisions(s);
 	if (s->user.n > 0)
 		hide_repeated_verdicts(s);
 	s->is_cut = s->is_cut || s->terms.n > 0;

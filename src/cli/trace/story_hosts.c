@@ -7,8 +7,18 @@
 
 static bool search_at_host(struct story_host *h)
 {
+	const struct story *s = h->story;
+
 	if (h->protocol == STORY_UNKNOWN && !story_choose_protocol(h))
 		return false;
+	h->terms = buffer_bytes(&s->terms);
+	if (!h->link.has_folded_terms) {
+		h->is_limited = s->sender.n + s->subject.n > 0;
+		if (s->has_folded_terms)
+			h->terms = buffer_bytes(&s->older_terms);
+	}
+	if (h->terms.n == 0)
+		return true;
 	return h->protocol == STORY_LEGACY ? story_search_legacy(h) : story_search_http(h);
 }
 
@@ -55,11 +65,12 @@ void story_ask(struct story *s)
 		buffer_fini(&h->answer);
 	}
 	buffer_clear(&s->terms);
+	s->has_folded_terms = false;
 }
 
 void story_collect(struct story *s, const struct cluster *c)
 {
-	s->host_count = c->front_count + (s->is_of_recording ? 0 : c->member_count);
+	s->host_count = c->front_count + (s->is_of_frontends ? 0 : c->member_count);
 	s->hosts = arena_array(&s->arena, s->host_count, sizeof(*s->hosts));
 	for (size_t i = 0; i < s->host_count; i++)
 		s->hosts[i].node = i < c->front_count ? &c->fronts[i] : &c->members[i - c->front_count];
@@ -77,8 +88,27 @@ bool story_has_all_hosts(const struct story *s)
 	return true;
 }
 
+bool story_has_limited_host(const struct story *s)
+{
+	for (size_t i = 0; i < s->host_count; i++) {
+		if (s->hosts[i].is_limited)
+			return true;
+	}
+	return false;
+}
+
+bool story_has_subjects(const struct story *s)
+{
+	for (size_t i = 0; i < s->host_count; i++) {
+		if (s->hosts[i].records_subjects)
+			return true;
+	}
+	return false;
+}
+
 void story_fini(struct story *s)
 {
+	buffer_fini(&s->older_terms);
 	buffer_fini(&s->terms);
 	map_fini(&s->names);
 	map_fini(&s->lines);

@@ -56,7 +56,7 @@ static bool send_legacy_terms(struct story_host *h)
 	struct buffer commands = { 0 };
 	bool ok;
 
-	for (struct bytes rest = buffer_bytes(&h->story->terms); rest.n > 0;) {
+	for (struct bytes rest = h->terms; rest.n > 0;) {
 		buffer_add_str(&commands, "TERM ");
 		buffer_add(&commands, bytes_cut(&rest, '\n'));
 		buffer_add_u8(&commands, '\n');
@@ -67,7 +67,7 @@ static bool send_legacy_terms(struct story_host *h)
 	return ok;
 }
 
-/* "+OK oldest lost all|cut" */
+/* "+OK oldest lost all|cut [subjects]" */
 static bool parse_search_status(struct story_host *h, struct bytes line)
 {
 	if (!bytes_equal_str(bytes_cut(&line, ' '), "+OK") ||
@@ -75,6 +75,7 @@ static bool parse_search_status(struct story_host *h, struct bytes line)
 	    !bytes_to_u64(bytes_cut(&line, ' '), INT64_MAX, &h->lost))
 		return fault_set(&h->why, FAULT_TRANSIENT, "%.*s", BYTES_FMT(line));
 	h->is_cut = h->is_cut || bytes_starts(line, BYTES_LIT("cut"));
+	h->records_subjects = bytes_has_word(line, BYTES_LIT("subjects"));
 	return true;
 }
 

@@ -15,6 +15,9 @@
 #define BY_WHOM "[ by {user}][ at {client}][ ({via})]"
 #define OF_MANY "[; messages: {count}]"
 #define ENVELOPE "[ from {from}][ for {to}]"
+#define JUDGED "judged" ENVELOPE "[ at {client}]"
+#define SCORE "[; spam score {score}][, from the filter's rules {symbols}]"
+#define HEADER_FIELDS "[, From: {author}][, Subject: {subject}]"
 static const char *const story_sentences[TRACE_KINDS] = {
 	[TRACE_RELAYED] = "accepted" ENVELOPE "[ from the MTA at {client}]; {server} took it[ in {dur} s]",
 	[TRACE_DELIVERED] = "delivered" ENVELOPE " to {mbox}" AS_UID "[, {size} bytes]",
@@ -38,7 +41,7 @@ static const char *const story_sentences[TRACE_KINDS] = {
 	[TRACE_DELETED] = "mailbox {mbox} deleted" BY_WHOM OF_MANY,
 	[TRACE_PURGED] = "the deleted mailbox {mbox} was removed permanently",
 	[TRACE_DEPARTED] = "mailbox {mbox} moved to another server or partition",
-	[TRACE_JUDGED] = "[for {to}: ]{why}[; score {score}][: {symbols}]",
+	[TRACE_JUDGED] = JUDGED ": {why}" SCORE,
 	[TRACE_COMMAND_REFUSED] =
 		"refused a command of {user} at {client}[ ({program})][ in {mbox}]: {command} -> {why}",
 	[TRACE_COMMAND_RECORDED] = "{client}[ ({program})]: {command} -> {why}[, {dur} s]",
@@ -61,13 +64,31 @@ static const char *const story_sentences[TRACE_KINDS] = {
 	[TRACE_MTA_DELETED] = "{queue} was deleted from the queue",
 };
 
+static const char *sentence_of(const struct trace_line *l)
+{
+	if (l->kind == TRACE_FILED && bytes_equal_str(l->text[TRACE_OUTCOME], "junk"))
+		return "filed as spam" ENVELOPE " into {mbox}" AS_UID "[, {size} bytes]";
+	/* `log_addresses` may have removed the reason. */
+	if (l->kind == TRACE_JUDGED && l->text[TRACE_WHY].n == 0)
+		return JUDGED ": the outcome is {outcome}[, and the reason is {reason}][ ({scope})]" SCORE;
+	return story_sentences[l->kind];
+}
+
+/* Control characters, and those that break a line or reverse the direction of the text after them. */
+static bool is_hidden_character(uint32_t c)
+{
+	if (c < ' ' || (c >= 0x7f && c < 0xa0))
+		return true;
+	return (c >= 0x2028 && c <= 0x202e) || (c >= 0x2066 && c <= 0x2069);
+}
+
 static void add_shown(struct buffer *to, struct bytes value)
 {
 	for (struct bytes rest = bytes_sub(value, 0, SHOWN_MAX); rest.n > 0;) {
 		size_t n = utf8_valid(rest);
 		const uint32_t c = n > 0 ? utf8_value(rest, n) : 0;
 
-		if (c < ' ' || (c >= 0x7f && c < 0xa0)) {
+		if (is_hidden_character(c)) {
 			buffer_addf(to, "\\x%02x", rest.p[0]);
 			n = 1;
 		} else {
@@ -154,6 +175,22 @@ static bool holds_message(const struct story_place *p)
 
 /* ---- text ---- */
 
+/* In a list of many messages, only the events that decide about one describe it. */
+static bool shows_header_fields(const struct trace_line *l)
+{
+	return l->kind != TRACE_RELAYED && !trace_is_of_mta(l);
+}
+
+static void write_header_fields(const struct story *s, struct buffer *to)
+{
+	for (const struct story_event *e = s->events; e < s->events + s->event_count; e++) {
+		if (e->is_told && e->line.text[TRACE_AUTHOR].n + e->line.text[TRACE_SUBJECT].n > 0) {
+			add_sentence(to, &e->line, "[From: {author}\n][Subject: {subject}\n]");
+			return;
+		}
+	}
+}
+
 static void write_story_events(const struct story *s, struct buffer *to, int width)
 {
 	struct bytes delivery = BYTES_NONE;
@@ -170,8 +207,10 @@ static void write_story_events(const struct story *s, struct buffer *to, int wid
 		}
 		add_story_time(to, l.time_us);
 		buffer_addf(to, "  %-*s  ", width, s->events[i].host->node->name);
-		add_sentence(to, &l, story_sentences[l.kind]);
-		add_sentence(to, &l, s->is_of_mailbox ? "[ <{msgid}>]\n" : "\n");
+		add_sentence(to, &l, sentence_of(&l));
+		if (s->is_of_mailbox)
+			add_sentence(to, &l, shows_header_fields(&l) ? "[ <{msgid}>]" HEADER_FIELDS : "[ <{msgid}>]");
+		buffer_add_u8(to, '\n');
 	}
 }
 
@@ -207,6 +246,8 @@ static void write_story_host(const struct story_host *h, struct buffer *to)
 		buffer_add_str(to, "TOO OLD: its version keeps no record");
 	} else if (h->state == HOST_FAILED) {
 		buffer_addf(to, "NO ANSWER: %s", h->why.what);
+	} else if (h->is_limited) {
+		buffer_add_str(to, "LIMITED: its version finds only the exact envelope sender, and no subjects");
 	} else if (h->oldest_us == 0) {
 		buffer_add_str(to, "empty");
 	} else {
@@ -231,14 +272,19 @@ void story_write_text(const struct story *s, struct buffer *to)
 
 		width = n > width ? n : width;
 	}
+	if (!s->is_of_mailbox)
+		write_header_fields(s, to);
 	write_story_events(s, to, width);
 	if (s->event_count == 0)
 		buffer_add_str(to, "Nothing was found.\n");
 	else if (!s->is_of_mailbox)
 		write_story_places(s, to);
 	if (s->is_cut)
-		buffer_add_str(to, s->is_of_mailbox ? "Only the newest messages were followed through Postfix.\n"
+		buffer_add_str(to, s->is_of_mailbox ? "Only the newest messages have all their events.\n"
 		                                    : "It has been in too many places: not all were followed.\n");
+	if (s->subject.n > 0 && !story_has_subjects(s))
+		buffer_add_str(to, "Subjects are not recorded. To record those of future mail, run `roost config set "
+		                   "trace_subjects yes`; `log_addresses` must be on too.\n");
 	buffer_add_str(to, "\nRecords:\n");
 	for (size_t i = 0; i < s->host_count; i++) {
 		buffer_addf(to, "  %-*s  ", width, s->hosts[i].node->name);
@@ -268,7 +314,7 @@ static void json_story_event(const struct story_event *e, struct buffer *to)
 	json_story_time(to, "time", l.time_us);
 	json_key_string(to, "host", bytes_of(e->host->node->name));
 	json_key_string(to, "event", bytes_of(trace_events[l.kind]));
-	add_sentence(&text, &l, story_sentences[l.kind]);
+	add_sentence(&text, &l, sentence_of(&l));
 	json_key_string(to, "text", buffer_bytes(&text));
 	buffer_fini(&text);
 	for (size_t i = 0; i < TRACE_TEXTS; i++) {
@@ -309,6 +355,7 @@ static void json_story_host(const struct story_host *h, struct buffer *to)
 	json_story_time(to, "since", h->oldest_us);
 	json_key_u64(to, "lost", h->lost + h->gap_lines);
 	json_key_bool(to, "cut", h->is_cut);
+	json_key_bool(to, "limited", h->is_limited);
 	buffer_add_u8(to, '}');
 }
 
@@ -342,5 +389,6 @@ void story_write_json(const struct story *s, struct buffer *to)
 	buffer_add_str(to, "],\"hosts\":");
 	story_write_json_hosts(s, to);
 	json_key_bool(to, "cut", s->is_cut);
+	json_key_bool(to, "records_subjects", story_has_subjects(s));
 	buffer_add_str(to, "}\n");
 }

@@ -1,0 +1,27 @@
+/* sender_evidence.h - finds out from the frontends' trace whether SPF or DKIM has vouched for a sender's recent mail.
+ * Blocks. */
+#ifndef ROOST_CLI_SENDER_EVIDENCE_H
+#define ROOST_CLI_SENDER_EVIDENCE_H
+
+#include "cluster.h"
+
+#define SENDER_EVIDENCE_MAX 200 /* senders in one search */
+
+struct sender_evidence {
+	struct bytes sender; /* set by the caller: an address, or a domain with its subdomains, in any spelling */
+
+	/* Messages with this author that were judged at the port. One with several recipients counts once. */
+	uint64_t verified, unverified;
+	uint64_t last_unverified_us;     /* since 1970 UTC; 0: there is none */
+	char last_unverified_client[64]; /* an IP address, or empty */
+};
+
+/* Set the results of the COUNT items of EVIDENCE with one search. Items beyond SENDER_EVIDENCE_MAX get zeros.
+ *
+ * Unless they are empty, only mail for USER, spelled as the account's name, or for the normalized DOMAIN counts. Each
+ * frontend of C reports its newest 4 MB of matching events. One that fails, is too old or needs more than two seconds
+ * for a response contributes nothing. */
+void sender_evidence_collect(const struct config *config, const struct cluster *c, struct bytes user,
+                             struct bytes domain, struct sender_evidence *evidence, size_t count);
+
+#endif

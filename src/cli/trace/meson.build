@@ -2,6 +2,7 @@ layer_sources += files(
   'cmd_recording.c',
   'cmd_trace.c',
   'sender_evidence.c',
+  'story_advice.c',
   'story_follow.c',
   'story_hosts.c',
   'story_http.c',

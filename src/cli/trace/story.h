@@ -114,6 +114,9 @@ void story_keep_wanted_events(struct story *s);
 /* story_verdicts.c */
 void story_hide_repeated_decisions(struct story *s);
 
+/* story_advice.c. Append the next step after a decision against a message, if there is one. */
+void story_write_advice(const struct story *s, struct buffer *to);
+
 /* story_print.c */
 void story_write_text(const struct story *s, struct buffer *to);
 void story_write_json(const struct story *s, struct buffer *to);

@@ -285,6 +285,7 @@ void story_write_text(const struct story *s, struct buffer *to)
 	if (s->subject.n > 0 && !story_has_subjects(s))
 		buffer_add_str(to, "Subjects are not recorded. To record those of future mail, run `roost config set "
 		                   "trace_subjects yes`; `log_addresses` must be on too.\n");
+	story_write_advice(s, to);
 	buffer_add_str(to, "\nRecords:\n");
 	for (size_t i = 0; i < s->host_count; i++) {
 		buffer_addf(to, "  %-*s  ", width, s->hosts[i].node->name);

@@ -43,6 +43,7 @@ web_files = files(
   'console/settings.js',
   'console/team.js',
   'console/tokens.js',
+  'console/trace-decisions.js',
   'console/trace.js',
   'console/user-calendars.js',
   'console/user-deleted.js',

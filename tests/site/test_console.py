@@ -214,8 +214,8 @@ def test_find_and_restore_a_message(m, page):
     deliver(m, "finn@example.org", "Our offer", message_id="<offer@example.net>")
     deliver(m, "finn@example.org", "Lunch on Friday")
     page.click("Find a message")
-    page.fill({"Search by": "Message-ID or queue id", "Search for": "<offer@example.net>"})
-    page.click("Search")
+    page.fill({"Id or name": "<offer@example.net>"})
+    page.click("Look up")
     page.wait_text("main", "Last seen in")
     page.look("trace")
 

@@ -12,8 +12,9 @@
 static void rename_trace_fields(json_t *object)
 {
 	static const char *const names[][2] = {
-		{ "msgid", "message_id" }, { "queue", "queue_id" }, { "id", "delivery_id" },
-		{ "mbox", "mailbox" },     { "size", "bytes" },     { "why", "reason" },
+		{ "reason", "reason_code" }, /* before the next one gets this name */
+		{ "msgid", "message_id" },   { "queue", "queue_id" }, { "id", "delivery_id" },
+		{ "mbox", "mailbox" },       { "size", "bytes" },     { "why", "reason" },
 	};
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
@@ -43,8 +44,9 @@ static bool is_complete(const json_t *story)
 	for (size_t i = 0; i < json_array_size(hosts); i++) {
 		const json_t *host = json_array_get(hosts, i);
 
-		if (strcmp(json_get_text(host, "state"), "answered") != 0 || json_get_flag(host, "cut") ||
-		    json_get_number(host, "lost") > 0)
+		if (strcmp(json_get_text(host, "state"), "answered") != 0 || json_get_flag(host, "limited"))
+			return false;
+		if (json_get_flag(host, "cut") || json_get_number(host, "lost") > 0)
 			return false;
 	}
 	return !json_get_flag(story, "cut") && json_array_size(json_object_get(story, "events")) <= MAX_EVENTS;
@@ -59,17 +61,21 @@ static json_t *describe_story(const json_t *story)
 
 static json_t *trace(struct api_call *call)
 {
-	const bool has_people = api_text(call, "user") != NULL || api_text(call, "from") != NULL;
+	const bool is_search = api_text(call, "user") != NULL || api_text(call, "from") != NULL ||
+	                       api_text(call, "subject") != NULL;
 	json_t *story, *result;
 
-	if ((api_text(call, "id") != NULL) + (api_text(call, "mailbox") != NULL) + has_people != 1)
-		return api_fail(call, 422, "send either id or mailbox, or search with user and from");
+	if ((api_text(call, "id") != NULL) + (api_text(call, "mailbox") != NULL) + is_search != 1)
+		return api_fail(call, 422, "send either id or mailbox, or search with user, from and subject");
 	/* The command fails if it finds nothing, or if a host does not answer. */
 	story = result_or_partial(call, api_run_route(call), "hosts");
 	if (story == NULL)
 		return NULL;
 	result = describe_story(story);
 	(void)json_object_set_new(result, "last_seen", newest_items(story, "last_seen"));
+	(void)json_object_set_new(result, "records_subjects", json_boolean(json_get_flag(story, "records_subjects")));
+	(void)json_object_set_new(result, "records_mta",
+	                          json_boolean(config_string(call->config, "queue_socket") != NULL));
 	json_decref(story);
 	return result;
 }
@@ -89,22 +95,27 @@ static json_t *get_recording(struct api_call *call)
 }
 
 /* clang-format off */
-#define TRACE_HOSTS_TYPE "[{name:string state:'answered'|'failed'|'too_old' reason?:string since?:time}]"
+#define TRACE_HOSTS_TYPE "[{name:string state:'answered'|'failed'|'too_old' reason?:string since?:time limited:boolean}]"
 
 const struct api_route trace_routes[] = {
 	{ "GET", "/trace", "traceMail", "Show what has happened to a message, a mailbox or a user's mail",
 	  .description = "The result has the newest 1,000 events, the oldest first. `complete` is false if a host did "
-	                 "not answer, or if events are missing.",
+	                 "not answer, or if events are missing. `user`, `from` and `subject` can be combined. "
+	                 "`records_mta` is true if the trace includes Postfix's events.",
 	  .scope = "trace",
 	  .inputs = API_INPUTS(
 		{ .name = "id", .help = "A Message-ID, the MTA's queue id, or a delivery id.", .as = API_OPERAND },
 		{ .name = "mailbox", .help = "The name of a mailbox, such as `user/fred/Work`.", .as = "--mailbox" },
 		{ .name = "user", .help = "A user who has received, sent or changed mail, or whose commands were refused.", .as = "--user" },
-		{ .name = "from", .help = "The envelope sender. It can be combined with `user`.", .as = "--from" }),
+		{ .name = "from", .help = "An address or a domain, of the envelope sender or in `From`.", .as = "--from" },
+		{ .name = "subject", .help = "A part of the subject. Subjects are recorded only with `trace_subjects`.", .as = "--subject" }),
 	  .result = "{events:[{time:time host:string event:string text:string message_id?:string queue_id?:string "
 	            "delivery_id?:string from?:string to?:string user?:string mailbox?:string uid?:integer "
-	            "bytes?:integer server?:string reason?:string program?:string command?:string}] "
-	            "last_seen:[{mailbox:string uid:integer}] hosts:" TRACE_HOSTS_TYPE " complete:boolean}",
+	            "bytes?:integer server?:string reason?:string program?:string command?:string author?:string "
+	            "subject?:string client?:string outcome?:string reason_code?:string scope?:string rule?:string "
+	            "verified?:string score?:string symbols?:string}] "
+	            "last_seen:[{mailbox:string uid:integer}] hosts:" TRACE_HOSTS_TYPE " complete:boolean "
+	            "records_subjects:boolean records_mta:boolean}",
 	  .command = "trace", .handle = trace },
 	{ "PUT", "/users/{user}/recording", "startRecording", "Record a user's IMAP commands for a limited time",
 	  .description = "Passwords, messages and search texts are left out.",

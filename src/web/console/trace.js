@@ -7,15 +7,33 @@ import { count, time } from "../shared/format.js";
 import { loaded } from "../shared/load.js";
 import { rememberQuery } from "../shared/shell.js";
 import { banner, card, empty, heading, table } from "../shared/widgets.js";
-import { commas, link } from "./parts.js";
+import { commas, link, qualified, withoutEmpty } from "./parts.js";
+import { decisionsCard } from "./trace-decisions.js";
 
-const SEARCHES = [["user", "User"], ["from", "Sender"], ["id", "Message-ID or queue id"], ["mailbox", "Folder"]];
+const LOOKUPS = [["id", "Message-ID or queue id"], ["mailbox", "Folder"]];
 
-function gaps({ complete, hosts }) {
-	const missing = hosts.filter(host => host.state !== "answered");
-	const reasonOf = host => host.state === "too_old" ? "its version cannot run this search" : host.reason ?? "it did not answer";
-	return (!complete || missing.length > 0) && banner("warning", h("strong", "This result is incomplete."),
-		missing.length ? missing.map(host => h("p", `${host.name}: ${reasonOf(host)}`)) : h("p", "Only the newest events are shown."));
+function gaps({ complete, hosts = [] }) {
+	const missing = hosts.filter(host => host.state !== "answered" || host.limited);
+
+	function reasonOf(host) {
+		if (host.state === "answered")
+			return "its version finds only the exact envelope sender, and no subjects";
+		return host.state === "too_old" ? "its version cannot run this search" : host.reason ?? "it did not answer";
+	}
+	return !complete && banner("warning", h("strong", "This result is incomplete."),
+		missing.length ? missing.map(host => h("p", `${host.name}: ${reasonOf(host)}`)) : h("p", "Some events are missing, or only the newest are shown."));
+}
+
+function subjectsAreOff(caller) {
+	return banner("warning", h("strong", "Subjects are not recorded."), h("p", caller.domain
+		? "The cluster's administrator can turn that on for future mail."
+		: ["To record those of future mail, set ", h("code", "trace_subjects"), " to ", h("code", "yes"), " in the ", link("/settings", "settings"), "."]));
+}
+
+function nothingFound({ records_mta }) {
+	return empty("Nothing was found. Try the sender's domain alone, or the user who expects the message. ", records_mta
+		? "Refused mail is recorded too, so a recent message that none of these searches finds has probably not reached this site. Ask its sender for a notice of non-delivery."
+		: "If the message never reached Roost, look in the MTA's log.");
 }
 
 function lastSeen({ last_seen: places }) {
@@ -23,7 +41,7 @@ function lastSeen({ last_seen: places }) {
 }
 
 // All hosts that answered have records from this time on.
-function reach({ hosts }) {
+function reach({ hosts = [] }) {
 	const since = hosts.map(host => host.since).filter(Boolean).sort().at(-1);
 	return since && ["The records of all hosts reach back to ", time(since), "."];
 }
@@ -33,29 +51,52 @@ function followLink({ message_id, delivery_id, queue_id }) {
 	return id && link(path`/trace?id=${id}`, "Follow");
 }
 
-// The events of one message read best from the first; those of a user or folder, from the last.
-function render(by, trace) {
-	const events = by === "id" ? trace.events : [...trace.events].reverse();
-	return [gaps(trace), by === "id" && lastSeen(trace), card(count(events.length, "event"), { about: reach(trace) },
-		!events.length ? empty("Nothing was found. If the message never reached Roost, look in the MTA's log.") : table([
+// The events of one message read best from the first; those of a search, from the last.
+function render(search, trace, caller) {
+	const events = search.id ? trace.events : [...trace.events].reverse();
+	return [
+		gaps(trace),
+		search.subject && !trace.records_subjects && subjectsAreOff(caller),
+		search.id && lastSeen(trace),
+		!search.mailbox && decisionsCard(trace.events, caller),
+		card(count(events.length, "event"), { about: reach(trace) }, !events.length ? nothingFound(trace) : table([
 			{ title: "Time", kind: "tight", cell: event => time(event.time) },
 			{ title: "Host", kind: "tight", cell: event => event.host },
 			{ title: "Event", kind: "long", cell: event => event.text },
-			by !== "id" && { kind: "actions", cell: followLink },
-		], events))];
+			!search.id && { kind: "actions", cell: followLink },
+		], events)),
+	];
 }
 
-export function tracePage({ query }) {
+export function tracePage({ query, caller }) {
 	const results = h("div", { "aria-live": "polite" });
-	const given = SEARCHES.find(([by]) => query[by])?.[0];
+	const lookups = LOOKUPS.filter(([by]) => by === "id" || !caller.domain);
+	const lookup = lookups.find(([by]) => query[by])?.[0];
 
-	function submit({ by, text }) {
-		rememberQuery({ [by]: text });
-		replace(results, loaded(() => get("/trace", { [by]: text }), trace => render(by, trace)));
+	function show(search) {
+		rememberQuery(search);
+		replace(results, loaded(() => get("/trace", search), trace => render(search, trace, caller)));
 	}
-	if (given)
-		submit({ by: given, text: query[given] });
-	const fields = [select("Search by", "by", SEARCHES, { value: given }), field("Search for", "text", { value: query[given], required: true })];
-	return [heading("Find a message", { about: "See when a message arrived, where it was filed, who moved or deleted it, and what another server answered. A search for a user also shows their refused IMAP commands." }),
-		card(null, {}, h("div.inline", form({ fields, action: "Search", submit }))), results];
+	function submit({ from = "", user = "", subject = "" }) {
+		if (!from && !user && !subject)
+			throw new Error("Enter a sender, a user or a subject.");
+		show(withoutEmpty({ from, user: user && qualified(user, caller), subject }));
+	}
+	if (lookup)
+		show({ [lookup]: query[lookup] });
+	else if (query.from || query.user || query.subject)
+		submit(query);
+	const fields = [
+		field("Sender or domain", "from", { value: query.from }),
+		field("User", "user", { value: query.user }),
+		field("Subject contains", "subject", { value: query.subject }),
+	];
+	const lookupFields = [select("Or look up by", "by", lookups, { value: lookup }), field("Id or name", "text", { value: query[lookup], required: true })];
+	return [
+		heading("Find a message", { about: "See why a message was refused or filed as spam, where it is, who moved or deleted it, and what another server answered. A search for a user also shows their refused IMAP commands." }),
+		card(null, {},
+			h("div.inline", form({ fields, action: "Search", submit })),
+			h("div.inline", form({ fields: lookupFields, action: "Look up", kind: "", submit: ({ by, text }) => show({ [by]: text }) }))),
+		results,
+	];
 }

@@ -44,6 +44,7 @@ layer_uses = {
   'access/audit': ['base', 'net', 'auth', 'registry', 'runner', 'accounts', 'channel'],
   'access/tokens': ['base', 'objects', 'auth', 'registry', 'runner', 'accounts', 'audit', 'names'],
   'access/sending': ['base', 'names', 'auth', 'registry', 'runner', 'accounts'],
+  'access/verdict': ['base', 'mime', 'names', 'net', 'registry', 'accounts'],
   'access/sources': ['base', 'names', 'net', 'auth', 'groups', 'registry', 'accounts', 'audit', 'channel'],
   'access/login': ['base', 'names', 'net', 'http', 'client', 'auth', 'groups', 'registry', 'accounts', 'audit', 'sources', 'tokens', 'channel'],
   'observe/health': ['base'],
@@ -88,7 +89,7 @@ layer_uses = {
   'backend/departure': ['backend/background'],
   'backend/accounts': ['backend/departure'],
   'backend/outbox': ['sandbox', 'backend/queue', 'backend/addresses', 'backend/accounts'],
-  'backend/delivery': ['backend/outbox'],
+  'backend/delivery': ['verdict', 'backend/outbox'],
   'backend/move': ['backend/outbox'],
   'backend/cyrus': ['backend/delivery', 'backend/move'],
   'backend/upkeep': ['backend/addresses'],
@@ -118,7 +119,7 @@ layer_uses = {
   'frontend/dav': ['frontend/call'],
   'frontend/web': ['frontend/login', 'frontend/http'],
   'frontend/path': ['autoconfig', 'frontend/lmtp'],
-  'frontend/mta': ['frontend/path'],
+  'frontend/mta': ['verdict', 'frontend/path'],
   'frontend/policy': ['sending', 'frontend/mta'],
   'frontend/queue': ['mta', 'postfix', 'frontend/core'],
   'frontend/site': ['frontend/web', 'frontend/policy', 'frontend/queue'],
@@ -145,6 +146,7 @@ layer_uses = {
   'cli/domains': ['cli/move'],
   'cli/sharing': ['cli/domains'],
   'cli/users': ['cli/domains', 'cli/queue', 'cli/sieve', 'cli/status'],
+  'cli/rules': ['verdict', 'cli/trace', 'cli/users'],
   'cli/site_import': ['cli/users'],
   'cli/servers': ['cli/config', 'cli/domains', 'cli/store'],
   'cli/archive': ['cli/status'],
@@ -158,9 +160,9 @@ layer_uses = {
   'cli/restore': ['dav', 'cli/repository'],
   'cli/undelete': ['cli/collections', 'cli/move', 'cli/store'],
   'cli/setup': ['mta', 'cli/domains', 'cli/local', 'cli/queue'],
-  'cli': ['cli/audit', 'cli/trace', 'cli/sharing', 'cli/site_import', 'cli/servers', 'cli/backup', 'cli/migration', 'cli/restore', 'cli/undelete', 'cli/setup'],
+  'cli': ['cli/audit', 'cli/rules', 'cli/sharing', 'cli/site_import', 'cli/servers', 'cli/backup', 'cli/migration', 'cli/restore', 'cli/undelete', 'cli/setup'],
 
-  'api': ['base', 'kv', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'objects', 'store', 'imported', 'peer', 'registry', 'accounts', 'audit', 'sources', 'tokens', 'cli/users', 'cli/undelete', 'cli', 'dav', 'postfix'],
+  'api': ['base', 'kv', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'objects', 'store', 'imported', 'peer', 'registry', 'accounts', 'audit', 'sources', 'tokens', 'verdict', 'cli/users', 'cli/undelete', 'cli', 'dav', 'postfix'],
 }
 
 # The layers that supply the rows of wings.c. No layer of a daemon's core uses them.

@@ -16,6 +16,7 @@ extern const struct api_route dns_routes[];
 extern const struct api_route factors_routes[];
 extern const struct api_route deleted_routes[], mailboxes_routes[], moves_routes[], servers_routes[], status_routes[],
 	trace_routes[];
+extern const struct api_route mail_rule_routes[];
 extern const struct api_route queue_routes[];
 extern const struct api_route reset_link_routes[];
 extern const struct api_route rules_routes[];
@@ -37,6 +38,7 @@ static const struct {
 	{ "Domains", domains_routes },
 	{ "Domains", dns_routes },
 	{ "Aliases", aliases_routes },
+	{ "Rules for mail", mail_rule_routes },
 	{ "Groups", groups_routes },
 	{ "Quotas", quotas_routes },
 	{ "Folders and rights", folders_routes },

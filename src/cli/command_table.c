@@ -71,8 +71,11 @@ static const struct cli_command *const user_commands[] = {
 
 extern const struct cli_command
 	roost_alias, roost_alias_add, roost_alias_set, roost_alias_remove, roost_alias_delete, roost_alias_list, roost_alias_show;
+extern const struct cli_command
+	roost_rule, roost_rule_list, roost_rule_allow, roost_rule_block, roost_rule_refuse, roost_rule_remove, roost_rule_test;
 static const struct cli_command *const address_commands[] = {
 	&roost_alias, &roost_alias_add, &roost_alias_set, &roost_alias_remove, &roost_alias_delete, &roost_alias_list, &roost_alias_show,
+	&roost_rule, &roost_rule_list, &roost_rule_allow, &roost_rule_block, &roost_rule_refuse, &roost_rule_remove, &roost_rule_test,
 	NULL
 };
 
@@ -182,7 +185,7 @@ static const struct cli_command *const daemon_commands[] = {
 
 const struct command_group command_groups[] = {
 	{ "Get started", start_commands },          { "Monitor the cluster", monitor_commands },
-	{ "Manage users", user_commands },          { "Manage addresses", address_commands },
+	{ "Manage users", user_commands },          { "Manage addresses and rules", address_commands },
 	{ "Share folders", sharing_commands },      { "Manage domains and quotas", domain_commands },
 	{ "Manage calendars and contacts", collection_commands },
 	{ "Back up and restore", backup_commands }, { "Migrate from and to other mail servers", migration_commands },

@@ -34,13 +34,18 @@ static void store_senders(const json_t *given, json_t *stored)
 	json_t *action;
 
 	json_object_foreach (json_object_get(given, SENDER_LISTS_MEMBER), sender, action) {
+		struct sender_entries entries;
 		const json_t *lists;
 
 		if (!sender_lists_set(stored, bytes_of(sender), sender_action_of(action), &why))
 			return;
 		lists = json_object_get(stored, SENDER_LISTS_MEMBER);
 		FUZZ_CHECK(json_object_size(lists) <= MAX_LISTED_SENDERS);
-		FUZZ_CHECK(sender_lists_judge(lists, BYTES_NONE, bytes_of(sender)) != SENDER_ALLOWED);
+		sender_entries_begin(&entries, bytes_of(sender));
+		while (lists != NULL && sender_entries_next(&entries)) {
+			FUZZ_CHECK(entries.entry.n > 0 && entries.entry.n <= MAX_LISTED_SENDER_LENGTH);
+			(void)sender_lists_find(lists, entries.entry);
+		}
 	}
 }
 

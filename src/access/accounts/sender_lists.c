@@ -1,4 +1,4 @@
-/* sender_lists.c - checks, stores and matches the entries. */
+/* sender_lists.c - checks, stores and finds the entries. */
 #include "sender_lists.h"
 
 #include <string.h>
@@ -13,6 +13,11 @@ enum sender_action sender_action_of(const json_t *value)
 	return bytes_equal_str(word, "allow")   ? SENDER_ALLOWED
 	       : bytes_equal_str(word, "block") ? SENDER_BLOCKED
 	                                        : SENDER_UNLISTED;
+}
+
+const char *sender_action_name(enum sender_action action)
+{
+	return action == SENDER_ALLOWED ? "allow" : "block";
 }
 
 /* Whether TEXT consists of letters, digits, the characters in MARKS, and printable characters outside ASCII. */
@@ -54,15 +59,33 @@ static struct bytes with_ascii_domain(struct bytes text, char room[MAX_LISTED_SE
 	return text;
 }
 
-bool sender_lists_set(json_t *record, struct bytes text, enum sender_action action, struct fault *why)
+bool sender_entry_parse(struct bytes text, char entry_r[MAX_LISTED_SENDER_LENGTH + 1], struct fault *why)
 {
-	json_t *lists = json_object_get(record, SENDER_LISTS_MEMBER);
-	char entry[MAX_LISTED_SENDER_LENGTH + 1] = "", room[MAX_LISTED_SENDER_LENGTH];
+	char room[MAX_LISTED_SENDER_LENGTH];
 
 	text = bytes_from(text, bytes_starts(text, BYTES_LIT("@")));
 	if (!is_sender_entry(text))
 		return fault_set(why, FAULT_CLIENT, "a sender has the form name@example.org or example.org");
-	bytes_lower((uint8_t *)entry, with_ascii_domain(text, room));
+	text = with_ascii_domain(text, room);
+	bytes_lower((uint8_t *)entry_r, text);
+	entry_r[text.n] = '\0';
+	return true;
+}
+
+struct bytes sender_entry_domain(struct bytes entry)
+{
+	const size_t at = bytes_rfind(entry, '@');
+
+	return at < entry.n ? bytes_from(entry, at + 1) : entry;
+}
+
+bool sender_lists_set(json_t *record, struct bytes text, enum sender_action action, struct fault *why)
+{
+	json_t *lists = json_object_get(record, SENDER_LISTS_MEMBER);
+	char entry[MAX_LISTED_SENDER_LENGTH + 1];
+
+	if (!sender_entry_parse(text, entry, why))
+		return false;
 	if (action == SENDER_UNLISTED) {
 		if (json_object_del(lists, entry) != 0)
 			return fault_set(why, FAULT_CLIENT, "%s is neither allowed nor blocked", entry);
@@ -74,7 +97,7 @@ bool sender_lists_set(json_t *record, struct bytes text, enum sender_action acti
 		return fault_set(why, FAULT_LIMIT, "at most %d senders can be allowed or blocked", MAX_LISTED_SENDERS);
 	if (!json_is_object(lists))
 		(void)json_object_set_new(record, SENDER_LISTS_MEMBER, lists = json_object());
-	(void)json_object_set_new(lists, entry, json_string(action == SENDER_ALLOWED ? "allow" : "block"));
+	(void)json_object_set_new(lists, entry, json_string(sender_action_name(action)));
 	return true;
 }
 
@@ -88,45 +111,37 @@ const json_t *sender_lists_of(struct registry_txn *t, struct bytes user)
 	return lists != NULL && account_by_exact_name(t, user, &account) ? lists : NULL;
 }
 
-static bool is_listed_as(const json_t *lists, struct bytes text, enum sender_action action)
+enum sender_action sender_lists_find(const json_t *lists, struct bytes entry)
 {
-	char entry[MAX_LISTED_SENDER_LENGTH + 1] = "";
-
-	if (text.n > MAX_LISTED_SENDER_LENGTH)
-		return false;
-	bytes_lower((uint8_t *)entry, text);
-	return sender_action_of(json_object_get(lists, entry)) == action;
+	return sender_action_of(json_object_getn(lists, (const char *)entry.p, entry.n));
 }
 
-/* How specific the best entry with ACTION for ADDRESS is. 0: there is none. */
-static size_t sender_match_rank(const json_t *lists, struct bytes given, enum sender_action action)
+void sender_entries_begin(struct sender_entries *e, struct bytes address)
 {
 	char room[MAX_LISTED_SENDER_LENGTH];
-	const struct bytes address = with_ascii_domain(given, room);
-	const size_t at = bytes_rfind(address, '@');
+	struct bytes first;
 
-	if (at >= address.n)
-		return 0;
-	if (is_listed_as(lists, address, action))
-		return SIZE_MAX;
-	for (struct bytes domain = bytes_from(address, at + 1); domain.n > 0;
-	     domain = bytes_from(domain, bytes_find(domain, '.') + 1)) {
-		if (is_listed_as(lists, domain, action))
-			return domain.n;
-	}
-	return 0;
+	e->entry = e->rest = BYTES_NONE;
+	if (bytes_find(address, '@') == address.n)
+		return;
+	while (bytes_ends(address, BYTES_LIT(".")))
+		address.n--;
+	first = with_ascii_domain(address, room);
+	if (!is_sender_entry(first))
+		first = sender_entry_domain(first);
+	while (first.n > sizeof(e->room))
+		(void)bytes_cut(&first, '.');
+	bytes_lower(e->room, first);
+	e->rest = bytes_make(e->room, first.n);
 }
 
-enum sender_action sender_lists_judge(const json_t *lists, struct bytes verified, struct bytes claimed)
+bool sender_entries_next(struct sender_entries *e)
 {
-	const size_t allowed = sender_match_rank(lists, verified, SENDER_ALLOWED);
-
-	while (lists != NULL && claimed.n > 0) {
-		const struct bytes address = bytes_cut(&claimed, '\n');
-		const size_t blocked = sender_match_rank(lists, address, SENDER_BLOCKED);
-
-		if (blocked > 0 && blocked >= allowed)
-			return SENDER_BLOCKED;
+	while (e->rest.n > 0) {
+		e->entry = e->rest;
+		(void)bytes_cut(&e->rest, bytes_find(e->rest, '@') < e->rest.n ? '@' : '.');
+		if (is_sender_entry(e->entry))
+			return true;
 	}
-	return allowed > 0 ? SENDER_ALLOWED : SENDER_UNLISTED;
+	return false;
 }

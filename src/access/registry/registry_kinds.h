@@ -76,10 +76,14 @@
 #define RELEASED_RECORDS "released/"
 /* By the hash of "from": { "from": name, "to": name, "server": name, "attempts": number } (open_rename.h). */
 #define RENAMING_RECORDS "renaming/"
+/* By domain, or "*" for the site: { "attachments": [kind...], "senders": their number } (mail_rules.h). */
+#define RULE_SCOPE_RECORDS "rule-scope/"
 /* By account id: { "vacation": true, "subject", "text", "generated_text": true, "html", "start", "end",
  * "forward": [address...], "no_copy": true }, and the list of send_as.h. */
 #define RULES_RECORDS "rules/"
 #define SCRIPT_RECORDS "script/" /* by name: a global Sieve script (site_table.h) */
+/* By "SCOPE/ENTRY": { "action": "allow" or "block", "networks": [network...] } (mail_rules.h). */
+#define SENDER_RULE_RECORDS "sender-rule/"
 /* By subject: { PROCESS: [[expiry in seconds since 1970, recipients]...] }. */
 #define SENT_RECORDS "sent/"
 /* By server name in lower case: { "drained": true, "forgotten_before": EPOCH } */

@@ -17,6 +17,7 @@ layer_sources += files(
   'route_folders.c',
   'route_groups.c',
   'route_logins.c',
+  'route_mail_rules.c',
   'route_mailboxes.c',
   'route_moves.c',
   'route_queue.c',

@@ -1,21 +1,15 @@
-/* spam.c - combines the filter's verdict with each recipient's allowed and blocked senders. */
+/* spam.c - asks for each recipient's verdict, with the facts that the filter has left in the header. */
 #include "spam.h"
 
 #include "mime_syntax.h"
 #include "names.h"
 #include "outbox_job.h"
 #include "registry.h"
-#include "sender_lists.h"
+#include "trace.h"
 
-#define MAX_FROM_FIELD 4096 /* bytes that are examined */
 #define USERS_SPAM_SCRIPT \
 	"require [\"fileinto\", \"mailbox\", \"special-use\"]; fileinto :specialuse \"\\\\Junk\" :create \"%s\";"
 #define FOLDERS_SPAM_SCRIPT "require \"imap4flags\"; addflag \"$Junk\";"
-
-static void add_claimed_sender(struct buffer *to, const struct mime_address *address)
-{
-	buffer_addf(to, "%.*s@%.*s\n", BYTES_FMT(address->mailbox), BYTES_FMT(address->host));
-}
 
 /* A filter other than ours may leave a sender's own field above the one that it adds. */
 bool spam_has_flag(struct bytes header)
@@ -29,28 +23,62 @@ bool spam_has_flag(struct bytes header)
 	return false;
 }
 
-struct spam_facts spam_facts_of(const struct config *config, struct bytes message, struct bytes sender, struct arena *a)
+void spam_check_init(struct spam_check *check_r, const struct config *config, struct bytes message, struct bytes sender,
+                     const struct intent_origin *origin, struct arena *a)
 {
 	const struct bytes header = mime_header_of(message);
-	struct spam_facts facts = { .is_flagged = config_switch(config, "spam_to_junk") && spam_has_flag(header) };
-	struct buffer claimed = { 0 };
+	struct message_facts *facts = &check_r->facts;
 
-	if (config_switch(config, "spam_trust_verified_from"))
-		facts.verified = bytes_trim(mime_field(header, "X-Roost-Verified-From"));
-	buffer_addf(&claimed, "%.*s\n", BYTES_FMT(sender));
-	mime_each_address(bytes_sub(mime_field(header, "From"), 0, MAX_FROM_FIELD), add_claimed_sender, &claimed);
-	facts.claimed = arena_adopt(a, &claimed);
-	return facts;
+	*check_r = (struct spam_check){ .judge = { .config = config, .facts = facts, .arena = a }, .origin = origin };
+	message_facts_set_senders(facts, sender, mime_field(header, "From"), a);
+	if (config_switch(config, "spam_trust_verified_from")) {
+		facts->verified = bytes_trim(mime_field(header, "X-Roost-Verified-From"));
+		message_facts_read_field(facts, mime_field(header, FILTER_FACTS_FIELD));
+	}
+	/* The filter leaves the flag out if all recipients allow the sender. Its finding then no longer counts. */
+	if (!config_switch(config, "spam_to_junk") || !spam_has_flag(header))
+		facts->finding = WHY_NONE;
+	else if (facts->finding == WHY_NONE)
+		facts->finding = WHY_MARKED;
 }
 
-bool spam_is_for(const struct spam_facts *facts, struct bytes user)
+static void trace_spam_verdict(struct spam_check *check, const struct mail_recipient *recipient,
+                               const struct mail_verdict *v)
 {
+	const struct intent_origin *o = check->origin;
+
+	trace_tell(&(struct trace_line){
+		.kind = TRACE_JUDGED,
+		.text = { [TRACE_ID] = o->id,
+	                  [TRACE_MSGID] = o->msgid,
+	                  [TRACE_QUEUE] = o->queue,
+	                  [TRACE_FROM] = o->sender,
+	                  [TRACE_AUTHOR] = check->facts.author,
+	                  [TRACE_TO] = recipient->address,
+	                  [TRACE_USER] = recipient->user,
+	                  [TRACE_CLIENT] = check->facts.client,
+	                  [TRACE_VIA] = o->via,
+	                  [TRACE_VERIFIED] = bytes_of(check->facts.verified.n > 0 ? "yes" : "no"),
+	                  [TRACE_OUTCOME] = bytes_of(mail_outcome_name(v->outcome)),
+	                  [TRACE_REASON] = bytes_of(mail_reason_name(v->reason)),
+	                  [TRACE_SCOPE] = cited_rule_scope(&v->rule),
+	                  [TRACE_RULE] = v->rule.value,
+	                  [TRACE_WHY] = mail_verdict_sentence(v, check->judge.arena) },
+	});
+}
+
+bool spam_is_for(struct spam_check *check, struct bytes user, struct bytes address)
+{
+	const struct bytes folder = folder_of_user(user);
+	const struct mail_recipient recipient = { folder.n == 0 ? user : BYTES_NONE, folder, address };
 	struct registry_txn *t = registry_read();
-	const json_t *lists = folder_of_user(user).n == 0 ? sender_lists_of(t, user) : NULL;
-	const enum sender_action action = sender_lists_judge(lists, facts->verified, facts->claimed);
+	struct mail_verdict v = mail_verdict_decide(&check->judge, t, &recipient);
 
 	registry_end(&t);
-	return action == SENDER_UNLISTED ? facts->is_flagged : action == SENDER_BLOCKED;
+	mail_verdict_keep(&v);
+	if (v.reason != WHY_NONE)
+		trace_spam_verdict(check, &recipient, &v);
+	return v.outcome == MAIL_JUNK;
 }
 
 static void free_spam_script(void *arg)

@@ -3,23 +3,25 @@
 #ifndef ROOST_BACKEND_DELIVERY_SPAM_H
 #define ROOST_BACKEND_DELIVERY_SPAM_H
 
-#include "config.h"
+#include "intent.h"
+#include "mail_verdict.h"
 #include "sieve.h"
 
-/* What one message shows to all its recipients. */
-struct spam_facts {
-	bool is_flagged;       /* by the filter, and spam_to_junk is set */
-	struct bytes verified; /* as for sender_lists_judge() */
-	struct bytes claimed;
+/* Judges one delivery. It must not move. */
+struct spam_check {
+	struct message_facts facts;
+	struct mail_judge judge;
+	const struct intent_origin *origin;
 };
 
 /* Whether a filter has marked the message with HEADER as spam. */
 bool spam_has_flag(struct bytes header);
-/* SENDER is that of the envelope. The result borrows from MESSAGE, and lives in A. */
-struct spam_facts spam_facts_of(const struct config *config, struct bytes message, struct bytes sender,
-                                struct arena *a);
-/* USER may be a FOLDER_USER (outbox_job.h). */
-bool spam_is_for(const struct spam_facts *facts, struct bytes user);
+/* SENDER is that of the envelope. *CHECK_R borrows from MESSAGE and ORIGIN, and lives in A. */
+void spam_check_init(struct spam_check *check_r, const struct config *config, struct bytes message, struct bytes sender,
+                     const struct intent_origin *origin, struct arena *a);
+/* USER may be a FOLDER_USER (outbox_job.h). ADDRESS is the one that the sender has used. If a rule or the filter has
+ * decided, the trace gets the reason. */
+bool spam_is_for(struct spam_check *check, struct bytes user, struct bytes address);
 /* The script that runs on spam instead of USER's own. It lives as long as A. NULL with WHY. */
 const struct sieve_script *spam_script(const struct config *config, struct bytes user, struct arena *a,
                                        struct fault *why);

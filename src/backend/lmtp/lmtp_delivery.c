@@ -197,16 +197,19 @@ static void drop_first_return_path(struct lmtp_session *s)
 	s->body_start = 0;
 }
 
-/* NULL: none of them has a script, or gets MESSAGE as spam. */
-static struct filtered_recipient *filtered_recipients(const struct lmtp_session *s, struct bytes message,
-                                                      struct arena *a)
+/* NULL: none of them has a script, or gets the message as spam. */
+static struct filtered_recipient *filtered_recipients(const struct lmtp_session *s, struct submission *sub)
 {
-	const struct spam_facts facts = spam_facts_of(s->backend->cfg, message, s->from, a);
 	struct filtered_recipient *all = NULL;
+	struct arena *a = &sub->arena;
+	struct spam_check check;
 
+	spam_check_init(&check, s->backend->cfg, sub->intent.append.body, s->from, sub->intent.origin, a);
 	for (size_t i = 0; i < s->recipient_count; i++) {
-		const struct bytes spam_user = s->recipients[i].spam_user;
-		const bool is_spam = spam_user.n > 0 && spam_is_for(&facts, spam_user);
+		const struct lmtp_recipient *r = &s->recipients[i];
+		const struct bytes spam_user = r->spam_user;
+		const bool is_spam = spam_user.n > 0 &&
+		                     spam_is_for(&check, spam_user, r->alias.n > 0 ? r->alias : r->address);
 
 		if (!is_spam && s->recipients[i].filtering_user.n == 0)
 			continue;
@@ -369,7 +372,7 @@ static void deliver(struct lmtp_session *s)
 		in->targets[i].quota = lmtp_quota_check(b, r->ignores_quota);
 	}
 	atomic_fetch_add(&b->counters.lmtp_bytes, in->body.n);
-	s->filtered = filtered_recipients(s, in->body, &sub->arena);
+	s->filtered = filtered_recipients(s, sub);
 	parse_and_submit(s, sub);
 	lmtp_reset(s);
 	line_session_enter(&s->line, LMTP_COMMITTING);

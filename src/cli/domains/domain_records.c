@@ -8,7 +8,6 @@
 #include "change.h"
 #include "command.h"
 #include "domain_content.h"
-#include "domain_usage.h"
 #include "group.h"
 #include "names.h"
 #include "private_entries.h"
@@ -100,11 +99,6 @@ static struct bytes choose_domain_token(const struct domain_records *l, struct b
 	                      domain_has_name(domain, json_get_bytes(record, "owner"));
 
 	return is_owned || bytes_equal(domain, json_get_bytes(record, "domain")) ? id : BYTES_NONE;
-}
-
-static struct bytes choose_domain_usage(const struct domain_records *l, struct bytes name, const json_t *record)
-{
-	return bytes_equal(domain_usage_domain(name), l->content->domain) ? name : BYTES_NONE;
 }
 
 /* An administrator from `admins` may have private entries under their name instead of an account's id. */
@@ -298,7 +292,8 @@ static bool drop_domain_kind(struct domain_content *c, const struct registry_rul
 	case DELETION_OF_ADMIN_ENTRIES:
 		return drop_domain_records(c, row->prefix, choose_admin_entries, drop_admin_entries, why);
 	case DELETION_BY_FIRST_LEVEL:
-		return drop_domain_records(c, row->prefix, choose_domain_usage, drop_domain_record, why);
+		return drop_domain_records(c, arena_printf(c->arena, "%s%.*s/", row->prefix, BYTES_FMT(c->domain)),
+		                           choose_every_record, drop_domain_record, why);
 	}
 	return true;
 }

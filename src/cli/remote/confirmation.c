@@ -214,26 +214,19 @@ static void merge_answer(struct buffer *lines, struct bytes other)
 /* False: it has not answered, or a daemon that it does not name has not. */
 static bool ask_server(const struct config *config, struct bytes server, uint64_t wait_ms, struct buffer *lines)
 {
-	char *address = bytes_to_str(server);
-	struct buffer packed = { 0 }, other = { 0 };
+	struct config *only = directory_config_of_one(config, server);
+	struct buffer other = { 0 };
 	struct registry_remote *r;
-	struct config *only;
 	enum daemons_answer answer;
 	uint64_t position;
 
-	config_pack_setting("mupdate_server", address, &packed);
-	config_pack(config, &packed);
-	only = config_unpack(buffer_bytes(&packed), config_path(config));
 	r = registry_remote_open_current(only);
 	answer = r != NULL ? registry_remote_ask_daemons(r, wait_ms, &position, &other, NULL) : DAEMONS_NOT_ASKED;
 	if (answer == DAEMONS_LISTED)
 		merge_answer(lines, buffer_bytes(&other));
 	registry_remote_close(&r);
 	config_free(&only);
-	explicit_bzero(packed.p, packed.n);
-	buffer_fini(&packed);
 	buffer_fini(&other);
-	free(address);
 	return answer == DAEMONS_LISTED || answer == DAEMONS_CONFIRMED;
 }
 

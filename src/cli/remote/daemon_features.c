@@ -2,6 +2,7 @@
 #include "daemon_features.h"
 
 #include "cluster.h"
+#include "directory_link.h"
 #include "password_hash.h"
 #include "registry_remote.h"
 #include "user_name.h"
@@ -48,6 +49,34 @@ bool daemon_features_check(const struct config *config, const char *feature, con
 
 	cluster_fini(&check.cluster);
 	return ok;
+}
+
+static bool is_earlier_directory(const struct config *config, struct bytes server, unsigned level)
+{
+	struct config *only = directory_config_of_one(config, server);
+	struct directory_link *link = directory_link_new(NULL);
+	bool is_earlier = false;
+	struct fault ignored;
+
+	if (directory_is_listening(only, NULL) && directory_link_connect(link, only, &ignored))
+		is_earlier = directory_link_level(link) < level;
+	directory_link_free(&link);
+	config_free(&only);
+	return is_earlier;
+}
+
+bool daemon_features_check_directory(const struct config *config, unsigned level, const char *what, struct fault *why)
+{
+	struct bytes server;
+
+	for (size_t i = 0; config_word(config, "mupdate_server", i, &server); i++) {
+		if (is_earlier_directory(config, server, level))
+			return fault_set(
+				why, FAULT_LIMIT,
+				"%s only after all daemons are upgraded, and the mupdate server at %.*s is not", what,
+				BYTES_FMT(server));
+	}
+	return true;
 }
 
 bool daemon_features_check_hash(const struct config *config, struct bytes hash, struct fault *why)

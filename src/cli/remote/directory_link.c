@@ -440,6 +440,21 @@ void directory_link_free(struct directory_link **l)
 	*l = NULL;
 }
 
+struct config *directory_config_of_one(const struct config *config, struct bytes server)
+{
+	char *address = bytes_to_str(server);
+	struct buffer packed = { 0 };
+	struct config *only;
+
+	config_pack_setting("mupdate_server", address, &packed);
+	config_pack(config, &packed);
+	only = config_unpack(buffer_bytes(&packed), config_path(config));
+	explicit_bzero(packed.p, packed.n);
+	buffer_fini(&packed);
+	free(address);
+	return only;
+}
+
 bool directory_is_listening(const struct config *config, struct fault *why)
 {
 	struct bytes word;

@@ -26,6 +26,8 @@ struct directory_link *directory_link_new(struct roster *roster);
 /* Sets *L to NULL; NULL is allowed. */
 void directory_link_free(struct directory_link **l);
 
+/* A copy of CONFIG whose only mupdate server is SERVER. The caller frees it. */
+struct config *directory_config_of_one(const struct config *config, struct bytes server);
 /* Whether a mupdate server accepts a connection. Unlike connecting, this fails immediately if none runs. */
 bool directory_is_listening(const struct config *config, struct fault *why);
 /* Make sure that L has a working connection with the servers and the account of CONFIG, which is copied. It tries for

@@ -1,5 +1,6 @@
-/* setup_finish.c - the last step of a new site: its domain, its first user and its first backup. The file
- * private/finished records that it is done, so that a later run does not bring back a user who has been deleted. */
+/* setup_finish.c - the last step of a new site: its domain, its first user, its first rule and its first backup. The
+ * file private/finished records that it is done, so that a later run does not bring back a user who has been deleted.
+ */
 #include <stdio.h>
 #include <string.h>
 
@@ -39,18 +40,23 @@ static bool provide_in_cluster(struct setup *s, const char *const *create, const
 
 static bool create_domain_and_user(struct setup *s, struct fault *why)
 {
+	const char *const *refuse_executables = SETUP_ADMIN_COMMAND("rule", "refuse", "executables", "--site");
 	const char *user = s->first_user, *password;
 
 	if (!setup_provide_password(s, first_address(s), false, why) ||
 	    (password = setup_password(s, first_address(s), why)) == NULL)
 		return false;
-	return provide_in_cluster(s, SETUP_ADMIN_COMMAND("domain", "create", s->domain), NULL,
-	                          SETUP_ADMIN_COMMAND("domain", "show", s->domain), why) &&
-	       provide_in_cluster(s, SETUP_ADMIN_COMMAND("user", "create", user, "--password-stdin"),
-	                          arena_printf(&s->arena, "%s\n", password), SETUP_ADMIN_COMMAND("user", "show", user),
-	                          why) &&
-	       (strcmp(user, "postmaster") == 0 ||
-	        setup_run(s, SETUP_ADMIN_COMMAND("alias", "add", "postmaster", user), NULL, why) != NULL);
+	if (!provide_in_cluster(s, SETUP_ADMIN_COMMAND("domain", "create", s->domain), NULL,
+	                        SETUP_ADMIN_COMMAND("domain", "show", s->domain), why))
+		return false;
+	if (!provide_in_cluster(s, SETUP_ADMIN_COMMAND("user", "create", user, "--password-stdin"),
+	                        arena_printf(&s->arena, "%s\n", password), SETUP_ADMIN_COMMAND("user", "show", user),
+	                        why))
+		return false;
+	if (strcmp(user, "postmaster") != 0 &&
+	    setup_run(s, SETUP_ADMIN_COMMAND("alias", "add", "postmaster", user), NULL, why) == NULL)
+		return false;
+	return provide_in_cluster(s, refuse_executables, NULL, refuse_executables, why);
 }
 
 /* The URL of PATH at the port that KEY has in the frontend's file, which the operator may have edited. */
@@ -130,4 +136,5 @@ void setup_print_first_user_steps(const struct setup *s)
 	             s->frontends.at[0], s->domain, s->first_user);
 	if (strcmp(s->first_user, "postmaster") != 0)
 		(void)printf("    roost alias add postmaster %s\n", s->first_user);
+	(void)printf("    roost rule refuse executables --site\n");
 }

@@ -200,7 +200,7 @@ bool account_summary_print_senders(const json_t *rules, const char *label, struc
 
 	printer_list(out, "senders", columns);
 	json_object_foreach (lists, sender, value) {
-		const char *action = sender_action_of(value) == SENDER_ALLOWED ? "allow" : "block";
+		const char *action = sender_action_name(sender_action_of(value));
 
 		PRINTER_ROW(out, cell_str(action), cell_str(sender));
 		printer_text(out, "%s%s %s\n", label, action, sender);

@@ -22,7 +22,6 @@ layer_sources += files(
   'cmd_user_rules.c',
   'cmd_user_search.c',
   'cmd_user_send_as.c',
-  'cmd_user_senders.c',
   'cmd_user_set.c',
   'cmd_user_source.c',
   'last_logins.c',

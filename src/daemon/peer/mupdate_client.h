@@ -64,6 +64,7 @@ struct user_job_line {
 #define MUPDATE_LEVEL_VOTES 9
 #define MUPDATE_LEVEL_REASONS 9
 #define MUPDATE_LEVEL_RENAMES 9
+#define MUPDATE_LEVEL_RULES 10 /* it shows the records of the rules for mail to frontends */
 
 /* Told without being asked; NULL where not wanted. Bytes are lent during the call. */
 struct mupdate_client_events {

@@ -1,7 +1,8 @@
 /* filter_state.h - asks this host's spam filter which servers have trained it, and publishes the answer for the
  * masters as the record filter/FRONTEND (docs/internals/site.md, "The spam filter"):
  *
- *	{ "id": changes whenever lessons may have been lost, "trained_by": "SERVER...", "kept": true }
+ *	{ "id": changes whenever lessons may have been lost, "trained_by": "SERVER...", "kept": true,
+ *	  "applies_rules": true }
  *
  * A filter that is "kept" worked before it was first asked, and needs no training. */
 #ifndef ROOST_ROLE_FILTER_STATE_H

@@ -77,7 +77,7 @@ static void send_banner(struct dir_session *s)
 		buffer_add_str(&out, "* STARTTLS\r\n");
 	buffer_add_str(&out, "* COMPRESS \"DEFLATE\"\r\n* PARTIAL-UPDATE\r\n* X-ROOST-RESUME\r\n");
 	if (!s->dir->is_follower)
-		buffer_add_str(&out, "* X-ROOST \"1\" \"2\" \"3\" \"4\" \"5\" \"6\" \"7\" \"8\" \"9\"\r\n");
+		buffer_add_str(&out, "* X-ROOST \"1\" \"2\" \"3\" \"4\" \"5\" \"6\" \"7\" \"8\" \"9\" \"10\"\r\n");
 	buffer_add_str(&out, "* OK MUPDATE");
 	mupdate_add_text(&out, bytes_of(host));
 	buffer_addf(&out, " \"Roost\" \"%s\"", roost_version);

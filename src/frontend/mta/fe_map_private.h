@@ -13,7 +13,7 @@
 typedef enum fe_address_result fe_map_fn(struct fe_lookup *l, struct bytes key, struct buffer *value);
 
 fe_map_fn fe_map_domains, fe_map_recipients, fe_map_aliases, fe_map_senders; /* fe_map_addresses.c */
-fe_map_fn fe_map_allowed;                                                    /* fe_map_allowed.c */
+fe_map_fn fe_map_verdict, fe_map_allowed;                                    /* fe_map_verdict.c */
 fe_map_fn fe_map_srs, fe_map_srs_domain;                                     /* fe_srs.c */
 fe_map_fn fe_map_deputy, fe_map_owners;                                      /* fe_send_as.c */
 fe_map_fn fe_map_forwards;

@@ -39,6 +39,7 @@ static const struct map_row {
 	{ "aliases", fe_map_aliases, .takes_address = true },
 	{ "forwards", fe_map_forwards, .takes_address = true },
 	{ "allowed", fe_map_allowed, .takes_address = false },
+	{ "verdict", fe_map_verdict, .takes_address = false },
 	{ "senders", fe_map_senders, .takes_address = true, .needs_naming = true },
 	{ "srs", fe_map_srs, .takes_address = true },
 	{ "srs-domain", fe_map_srs_domain, .takes_address = false },

@@ -43,7 +43,7 @@ bool rspamd_learn(const char *socket_path, bool is_spam, struct bytes message, u
 }
 
 bool rspamd_ask_state(const char *socket_path, struct bytes query, atomic_bool *is_cancelled, struct buffer *to,
-                      struct fault *why)
+                      bool *applies_rules_r, struct fault *why)
 {
 	char *url = must_printf("http://localhost/plugins/roost/state?%.*s", BYTES_FMT(query));
 	const struct http_request request = {
@@ -60,6 +60,7 @@ bool rspamd_ask_state(const char *socket_path, struct bytes query, atomic_bool *
 	const struct bytes state = json_get_bytes(answer, "state");
 	const bool ok = state.n > 0;
 
+	*applies_rules_r = json_get_flag(answer, "applies_rules");
 	if (ok)
 		buffer_add(to, state);
 	else if (!is_answered)

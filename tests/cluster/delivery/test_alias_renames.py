@@ -24,7 +24,7 @@ class DirectoryLine(Relay):
     is_released = False
 
     def passed(self, data):
-        return data.replace(b' "8" "9"\r\n', b' "8"\r\n') if self.is_released else data
+        return data.replace(b' "8" "9" "10"\r\n', b' "8"\r\n') if self.is_released else data
 
     def drop_held(self, next_word=None):
         self.cut()

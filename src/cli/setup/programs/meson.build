@@ -69,6 +69,7 @@ setup_files = files(
   'files/rspamd-state.lua',
   'files/rspamd-statistics-group.conf',
   'files/rspamd-tmpfiles.conf',
+  'files/rspamd-verdict.lua',
   'files/rspamd-worker-controller.conf',
   'files/rspamd-worker-normal.conf',
   'files/rspamd-worker-proxy.conf',

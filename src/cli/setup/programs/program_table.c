@@ -77,6 +77,7 @@ const struct site_program site_programs[] = {
 		{ "rspamd-load.lua", RSPAMD_DIR "local.d/rspamd.lua", NULL },
 		{ "rspamd-roost.lua", RSPAMD_DIR "lua/roost.lua", NULL },
 		{ "rspamd-bayes.lua", RSPAMD_DIR "lua/roost-bayes.lua", NULL },
+		{ "rspamd-verdict.lua", RSPAMD_DIR "lua/roost-verdict.lua", NULL },
 		{ "rspamd-folding.lua", RSPAMD_DIR "lua/roost-folding.lua", NULL },
 		{ "rspamd-long-lines.lua", RSPAMD_DIR "roost.d/long-lines.lua", NULL },
 		{ "rspamd-resent.lua", RSPAMD_DIR "roost.d/resent.lua", NULL },

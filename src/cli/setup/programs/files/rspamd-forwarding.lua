@@ -144,6 +144,17 @@ local function may_be_list_post(task, sender)
   return task:cache_get('roost_only_fails_policy') and sender ~= '' and task:has_symbol('R_SPF_ALLOW')
 end
 
+-- The FORWARDERS that a rule keeps from forwarding this message.
+local function stopped_forwarders(task, forwarders)
+  local stopped, addresses = {}, task:cache_get('roost_unforwarded') or {}
+  for _, forwarder in ipairs(forwarders) do
+    if forwarder.address and addresses[forwarder.address] then
+      table.insert(stopped, forwarder)
+    end
+  end
+  return stopped
+end
+
 -- The plan_ functions make their lookups, and then pass FINISH a function that acts when the verdict is known.
 
 -- /etc/aliases may forward the mail for one of the host's own names. Spam for those passes too, but keeps its sender.
@@ -156,8 +167,13 @@ local function plan_incoming(task, finish)
       with_author_in(task, roost.registered_domain((sender or ''):match('[^@]*$')), function(would_pass_dmarc)
         finish(function()
           if roost.is_spam(task) and (would_pass_dmarc or not may_be_list_post(task, sender)) then
-            keep_spam_here(task, forwarders)
-          elseif count_own_seals(task) >= MAX_OWN_SEALS then
+            return keep_spam_here(task, forwarders)
+          end
+          local stopped = stopped_forwarders(task, forwarders)
+          if #stopped > 0 then
+            keep_spam_here(task, stopped)
+          end
+          if count_own_seals(task) >= MAX_OWN_SEALS then
             roost.refuse(task, 'The message is in a forwarding loop')
           elseif sender or #forwarders > 0 then
             change_sender(task, sender)

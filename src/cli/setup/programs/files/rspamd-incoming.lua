@@ -1,12 +1,12 @@
--- From `roost setup`: decides whether incoming mail is accepted, marked as spam, deferred or refused.
--- The site's own mail is not judged by its score.
+-- From `roost setup`: collects the filter's findings, asks the frontend for the verdict, and carries it out.
+-- The site's own mail is not judged by its score or its sender, but by its attachments.
 
 local lua_mime = require 'lua_mime'
 local rspamd_util = require 'rspamd_util'
 local roost = require 'roost'
+local verdict = require 'roost-verdict'
 
 local MAX_ADDRESS_LENGTH = 320
-local MAX_ASKED_RECIPIENTS = 50
 
 local function is_judged(task)
   return roost.way(task) == 'incoming' and not roost.is_probe(task)
@@ -80,7 +80,7 @@ local function check_author(task)
   local author = found[1]
   if not author or author.domain:find('[^%w._\128-\255-]') or author.domain == '' then
     -- A mail client may still find an address in a field that Rspamd cannot parse.
-    return task:cache_set('roost_is_suspect', (task:get_header('From') or ''):find('@') ~= nil)
+    return task:cache_set('roost_is_malformed', (task:get_header('From') or ''):find('@') ~= nil)
   end
   if is_verified(task, author.domain) then
     local address = author.user .. '@' .. author.domain
@@ -91,12 +91,13 @@ local function check_author(task)
     -- Posts from mailing lists fail DMARC too, so even the policy `reject` only sends a message to Junk.
     local fails_policy = task:has_symbol('DMARC_POLICY_REJECT') or task:has_symbol('DMARC_POLICY_QUARANTINE')
     task:cache_set('roost_fails_policy', fails_policy and not has_trusted_seal(task))
-    roost.if_own_domain(task, author.domain, function() task:cache_set('roost_is_suspect', true) end)
+    roost.if_own_domain(task, author.domain, function() task:cache_set('roost_is_own_author', true) end)
   end
 end
 
 -- The action is fixed here, so that it agrees with the fields whatever later rules add to the score.
 local function accept(task, is_spam)
+  task:cache_set('roost_is_decided', true)
   task:cache_set('roost_is_spam', is_spam)
   if is_spam then
     add_field(task, 'X-Spam-Flag', 'YES')
@@ -106,43 +107,72 @@ local function accept(task, is_spam)
   end
 end
 
--- Calls CALLBACK with whether some, and whether all, of the users who get the message have allowed SENDER.
-local function ask_recipients(task, sender, callback)
-  local recipients = task:get_recipients { 'smtp', 'orig' } or {}
-  local waiting, some, all = math.min(#recipients, MAX_ASKED_RECIPIENTS), false, #recipients <= MAX_ASKED_RECIPIENTS
-  if waiting == 0 then
-    return callback(false, false)
-  end
-  for i = 1, waiting do
-    roost.lookup(task, 'allowed', sender .. ' ' .. recipients[i].addr, function(value)
-      waiting, some, all = waiting - 1, some or value ~= nil, all and value == 'all'
-      if waiting == 0 then
-        callback(some, all)
-      end
-    end)
+-- Without TEXT, the score has refused the message already.
+local function refuse(task, text)
+  task:cache_set('roost_is_decided', true)
+  if text then
+    roost.refuse(task, text)
   end
 end
 
--- If only some recipients allow the sender, the message is marked, and their backends ignore the mark.
-local function judge(task)
-  local action, verified = task:get_metric_action(), task:cache_get('roost_verified_from')
-  local is_spam = action == 'reject' or action == 'add header' or action == 'rewrite subject'
+-- The filter's own reason for treating the message as spam, or nil.
+local function finding_of(task, action)
+  if action == 'reject' or action == 'add header' or action == 'rewrite subject' then
+    return 'score'
+  elseif task:cache_get('roost_is_own_author') then
+    return 'own_domain'
+  elseif task:cache_get('roost_is_malformed') then
+    return 'malformed'
+  end
+  return task:cache_get('roost_fails_policy') and 'policy' or nil
+end
 
-  add_field(task, 'X-Spam-Score', string.format('%.2f', task:get_metric_score()[1]))
-  if verified then
-    add_field(task, 'X-Roost-Verified-From', verified)
+-- If only some recipients allow the sender, the message is marked, and their backends ignore the mark.
+local function judge_incoming(task, action)
+  local facts = verdict.facts(task)
+  facts.incoming = true
+  facts.verified = task:cache_get('roost_verified_from')
+  facts.own_author = task:cache_get('roost_is_own_author')
+  facts.finding = finding_of(task, action)
+  facts.clear_spam = action == 'reject'
+  facts.score = string.format('%.2f', task:get_metric_score()[1])
+  facts.symbols = verdict.symbols(task)
+
+  add_field(task, 'X-Spam-Score', facts.score)
+  if facts.verified then
+    add_field(task, 'X-Roost-Verified-From', facts.verified)
   end
-  if is_spam and verified and not task:has_pre_result() then
-    ask_recipients(task, verified, function(some, all)
-      if some or action ~= 'reject' then
-        accept(task, not all)
-      end
-    end)
-  elseif action ~= 'reject' and action ~= 'soft reject' then
-    local is_suspect, fails_policy = is_spam or task:cache_get('roost_is_suspect'), task:cache_get('roost_fails_policy')
-    task:cache_set('roost_only_fails_policy', fails_policy == true and not is_suspect)
-    accept(task, is_suspect or fails_policy or false)
+  verdict.ask(task, facts, function(answer)
+    if answer.is_refused then
+      return refuse(task, answer.text)
+    end
+    add_field(task, 'X-Roost-Filter', verdict.field(facts))
+    task:cache_set('roost_unforwarded', answer.unforwarded)
+    task:cache_set('roost_only_fails_policy', facts.finding == 'policy')
+    accept(task, facts.finding ~= nil and not answer.is_allowed)
+  end)
+end
+
+-- A redirect is refused for no attachment, because its user may have kept no copy. A local recipient gets it as spam.
+local function judge_own(task)
+  local facts, is_suspect = verdict.facts(task), task:cache_get('roost_is_suspect') == true -- see resent.lua
+  local is_redirect = roost.way(task) == 'site' and task:has_header('X-Roost-Redirected-By')
+  if roost.way(task) == 'local' or not facts.extensions and not facts.virus then
+    return accept(task, is_suspect)
   end
+  if is_redirect and not facts.virus then
+    add_field(task, 'X-Roost-Filter', verdict.field(facts))
+    return accept(task, is_suspect)
+  end
+  verdict.ask(task, facts, function(answer)
+    if answer.is_refused then
+      return refuse(task, answer.text)
+    end
+    if answer.is_local then
+      add_field(task, 'X-Roost-Filter', verdict.field(facts))
+    end
+    accept(task, is_suspect)
+  end)
 end
 
 -- Users also choose the fields of the mail that backends send: by JMAP, and with a script that edits and redirects.
@@ -162,13 +192,23 @@ roost.rule('ROOST_AUTHOR', 'check', function(task)
 end, { 'ARC_CHECK', 'DMARC_CHECK' })
 
 roost.rule('ROOST_VERDICT', 'verdict', function(task)
+  local action = task:get_metric_action()
   if roost.way(task) == 'incoming' then
     remove_result_fields(task)
     add_field(task, 'Authentication-Results', (roost.authentication_results(task):gsub('; ', ';\n\t')))
   end
-  if is_judged(task) then
-    judge(task)
-  else
-    accept(task, task:cache_get('roost_is_suspect') == true) -- see resent.lua
+  if task:has_pre_result() and (action == 'reject' or action == 'soft reject') then
+    task:cache_set('roost_is_decided', true) -- by another rule, whose text Postfix logs
+  elseif not is_judged(task) then
+    judge_own(task)
+  elseif action ~= 'soft reject' then
+    judge_incoming(task, action)
+  end
+end)
+
+-- Rspamd abandons a lookup when a message runs out of time.
+roost.rule('ROOST_UNDECIDED', 'last', function(task)
+  if not task:cache_get('roost_is_decided') then
+    roost.defer(task, 'The mail system cannot look up its rules now; try again later')
   end
 end)

@@ -49,7 +49,7 @@ local function report_state(task, connection, parameters)
     has_answered = true
     local state = not problem and tostring(reply):match('^%+([^\r]*)')
     if state then
-      connection:send_ucl { state = state }
+      connection:send_ucl { state = state, applies_rules = true }
     else
       connection:send_error(503, 'Redis has failed: ' .. tostring(problem or reply))
     end

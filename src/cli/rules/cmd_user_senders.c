@@ -2,7 +2,7 @@
 #include "account_summary.h"
 #include "command.h"
 #include "registry_remote.h"
-#include "sender_lists.h"
+#include "rule_rows.h"
 
 struct senders_edit {
 	const struct args *args;
@@ -43,14 +43,33 @@ static bool edit_user_senders(void *arg, struct registry_txn *t, struct fault *w
 	return true;
 }
 
+/* This searches the trace, which a user's own page must not cause. The API asks for JSON. */
+static void warn_about_allowed_senders(const struct senders_edit *e)
+{
+	const struct rule_scope scope = { .kind = SCOPE_OF_USER, .name = bytes_of(e->user) };
+	struct rule_rows rows = { .args = e->args };
+	const char *entry;
+	json_t *value;
+
+	if (e->args->out->is_json)
+		return;
+	json_object_foreach (json_object_get(e->record, SENDER_LISTS_MEMBER), entry, value)
+		rule_rows_add_sender(&rows, &scope, bytes_of(entry),
+		                     &(struct sender_rule){ .action = sender_action_of(value) });
+	rule_rows_check_senders(&rows, &scope);
+	rule_rows_print_warnings(&rows);
+}
+
 static bool run_user_senders(const struct args *a, struct fault *why)
 {
 	struct senders_edit e = { .args = a };
-	const bool ok = registry_remote_once(a->config, edit_user_senders, &e, why);
 
-	if (ok && !account_summary_print_senders(e.record, "", a->out))
+	if (!registry_remote_once(a->config, edit_user_senders, &e, why))
+		return false;
+	if (!account_summary_print_senders(e.record, "", a->out))
 		printer_text(a->out, "%s has not allowed or blocked any sender.\n", e.user);
-	return ok;
+	warn_about_allowed_senders(&e);
+	return true;
 }
 
 static enum cli_effect effect_of_user_senders(const struct args *a)
@@ -67,7 +86,7 @@ const struct cli_command roost_user_senders = {
 	               "a domain with its subdomains. The most specific entry decides.\n"
 	               "\n"
 	               "Mail from a blocked sender goes to the user's Junk folder. Mail from an allowed sender is not "
-	               "treated as spam, if SPF or DKIM shows that it is not forged.",
+	               "treated as spam, if SPF or DKIM shows that it is not forged. `roost rule` has such lists for a domain and the site.",
 	.example = "roost user senders fred --allow news@example.net\n"
 	           "roost user senders fred --block example.com",
 	.options = OPTIONS(

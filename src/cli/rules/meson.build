@@ -1,0 +1,8 @@
+layer_sources += files(
+  'cmd_rule.c',
+  'cmd_rule_list.c',
+  'cmd_rule_test.c',
+  'cmd_user_senders.c',
+  'rule_effects.c',
+  'rule_rows.c',
+)

@@ -49,6 +49,7 @@ setup_files = files(
   'files/rspamd-aliases.conf',
   'files/rspamd-arc.conf',
   'files/rspamd-asn.conf',
+  'files/rspamd-attachments.lua',
   'files/rspamd-bayes.lua',
   'files/rspamd-classifier-bayes.conf',
   'files/rspamd-dkim-signing.conf',

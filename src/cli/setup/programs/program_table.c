@@ -79,6 +79,7 @@ const struct site_program site_programs[] = {
 		{ "rspamd-bayes.lua", RSPAMD_DIR "lua/roost-bayes.lua", NULL },
 		{ "rspamd-folding.lua", RSPAMD_DIR "lua/roost-folding.lua", NULL },
 		{ "rspamd-long-lines.lua", RSPAMD_DIR "roost.d/long-lines.lua", NULL },
+		{ "rspamd-attachments.lua", RSPAMD_DIR "roost.d/attachments.lua", NULL },
 		{ "rspamd-resent.lua", RSPAMD_DIR "roost.d/resent.lua", NULL },
 		{ "rspamd-incoming.lua", RSPAMD_DIR "roost.d/incoming.lua", NULL }),
 	  .prepare = prepare_rspamd, .address = "127.0.0.1:11332", .check = "rspamd 127.0.0.1:11332" },

@@ -260,6 +260,8 @@
 	  "The stored mail that is sent to train an empty spam filter: none, what users have reported, or for a new host also recent mail in INBOXes" },
 	{ "spam_filter_socket", "F", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RESTART | KEY_OF_DAEMON,
 	  "UNIX socket of the controller of this host's Rspamd, which is trained by the users' Junk folders" },
+	{ "virus_scanner", "F", CONFIG_CHOICE, "none", 0, 0, "none clamav", KEY_RELOAD | KEY_ACROSS_ROLES,
+	  "The program that [scans mail for viruses](../viruses.md). Set it with `roost config set`, which connects it to Rspamd" },
 	{ "sieve_learn_spam", "B", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RELOAD | KEY_OF_SERVER,
 	  "Program that gets each message that a user puts into the Junk folder, with the user as argument" },
 	{ "sieve_learn_ham", "B", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RELOAD | KEY_OF_SERVER,

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "program_clamav.h"
 #include "program_settings.h"
 #include "setup_copies.h"
 #include "site_address.h"
@@ -107,6 +108,8 @@ static bool examine_host(struct setup *s, struct host_start *h, const char *from
 	const struct setup_file *file = h->folder.files;
 	struct installed_file *c;
 
+	if (!clamav_check_packages(s, from, why))
+		return false;
 	if ((setup_exists(arena_printf(&s->arena, "%s/" WEBMAIL_FILE, from)) && !webmail_check_packages(s, why)) ||
 	    !site_address_check_host(s, from, why) || !setup_install_prepare(s, from, &h->folder, &c, &h->missing, why))
 		return false;
@@ -352,6 +355,8 @@ bool setup_start(struct setup *s, const char *from, struct fault *why)
 		return false;
 	s->has_begun_install = true;
 	if (!install_host_files(s, &h, why) || !site_address_retire(s, &h.folder, why))
+		return false;
+	if (!clamav_retire(s, &h.folder, why))
 		return false;
 	site_public_install(s, &h.folder);
 	if (!start_host_units(s, &h, why) || !site_public_schedule(s, &h.folder, why))

@@ -100,12 +100,13 @@ static uint64_t pause_after_round(const struct mail_path *p, const struct path_r
 	return MIN(*retry_ms, path_interval_ms(p));
 }
 
-/* NULL: the key is not set, or the file does not exist. */
+/* NULL: the key is not set, or the file does not exist. With a virus scanner, a round reports a missing file. */
 static const char *find_program_list(struct mail_path *p)
 {
 	const char *list = config_string(p->fe->config, "mail_programs_file");
+	const bool is_missing = list == NULL || (access(list, F_OK) != 0 && errno == ENOENT);
 
-	p->has_list = list != NULL && (access(list, F_OK) == 0 || errno != ENOENT);
+	p->has_list = !is_missing || path_scans_for_viruses(p->fe->config);
 	return p->has_list ? list : NULL;
 }
 
@@ -247,6 +248,7 @@ static void mail_path_close(struct frontend *fe)
 
 const struct fe_part mail_path_part = {
 	.processes = FE_IN_FRONTEND,
+	FE_CHECKS(path_check_scanner_config),
 	.begin = mail_path_begin,
 	.started = mail_path_start,
 	.reloaded = mail_path_start,

@@ -12,4 +12,5 @@ layer_sources += files(
   'path_signature.c',
   'path_size.c',
   'path_trial.c',
+  'path_viruses.c',
 )

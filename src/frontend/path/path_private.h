@@ -49,6 +49,7 @@ struct path_round {
 	int64_t list_changed_us; /* the modification time of mail_programs_file */
 	const char *lost_domain; /* the site's domain, if its MX records have disappeared; otherwise NULL */
 	uint64_t mta_size_limit; /* the largest that a port of Postfix offers; 0: unknown; UINT64_MAX: no limit */
+	int64_t signatures_s;    /* when those of the virus scanner were published; 0: unknown */
 	struct path_mismatch *mismatches;
 	struct path_renewal *renewals;
 	size_t mismatch_count, renewal_count;
@@ -141,6 +142,7 @@ struct path_check {
 	char why[PATH_WHY_SIZE];         /* empty: the program has answered */
 	bool is_listening;               /* although it has failed: it accepts connections */
 	uint64_t size_limit;             /* as `mta_size_limit` of a round */
+	int64_t signatures_s;            /* likewise */
 	struct path_probe probe;         /* if the program has a way */
 };
 
@@ -173,6 +175,14 @@ void path_size_note_line(struct path_check *c, struct bytes line);
 bool path_size_is_mismatched(const struct mail_path *p, const struct path_round *r);
 /* If so, append "size_mismatch" to a JSON object. With the lock held. */
 void path_size_json(const struct mail_path *p, struct buffer *to);
+
+/* path_viruses.c: the virus scanner. */
+
+bool path_scans_for_viruses(const struct config *c);
+config_check_fn path_check_scanner_config;
+void path_check_clamav(struct path_check *c);
+/* Append "virus_signatures_age_s" to a JSON object, if it is known. */
+void path_signatures_json(const struct path_round *r, struct buffer *to);
 
 /* path_domain.c: ask RESOLVER for the MX records of the site's domain, and set R->lost_domain. */
 void path_check_domain(const struct mail_path *p, const struct path_check *resolver, struct path_round *r);

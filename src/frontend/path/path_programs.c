@@ -224,6 +224,7 @@ static const struct path_program path_programs[] = {
 	{ "submissions", "Postfix", check_smtps, .waits_on = { "rspamd", "policy" }, .follows = "policy" },
 	{ "policy", "The policy service", check_policy_service, .carries_probes = false },
 	{ "rspamd", "Rspamd", check_milter, .carries_probes = true },
+	{ "clamav", "ClamAV", path_check_clamav, .carries_probes = true },
 	{ "redis", "Redis", .field = "X-Roost-Probe-Redis" },
 	{ "unbound", "Unbound", check_resolver, .carries_probes = true },
 	{ "dns", "DNS", check_root_zone, .waits_on = { "unbound" } },

@@ -79,6 +79,7 @@ void mail_path_json(struct frontend *fe, struct buffer *to)
 	if (p->round != NULL) {
 		path_mismatches_json(p->round, to);
 		path_renewals_json(p->round, to);
+		path_signatures_json(p->round, to);
 	}
 	buffer_add_u8(to, '}');
 	(void)pthread_mutex_unlock(&p->lock);

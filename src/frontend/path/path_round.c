@@ -23,7 +23,7 @@
 #define PATH_MAX_PROGRAMS 32
 #define PATH_MAX_LIST_SIZE 16384
 #define TRIAL_TIMEOUT_MS 4000
-#define PATH_MAX_STAGES 5 /* the parts other than programs and deliveries to known servers */
+#define PATH_MAX_STAGES 6 /* the parts other than programs and deliveries to known servers */
 
 struct round_work {
 	struct mail_path *path;
@@ -209,6 +209,18 @@ static void add_filter_part(struct round_work *w, const struct path_probe *probe
 		set_part_state(part, PATH_FAILED, "the probe came back without Authentication-Results for public_name");
 }
 
+/* This follows the key and not the list, so that it also fails on a host whose programs were never connected. */
+static void add_virus_part(struct round_work *w, const struct path_probe *probe)
+{
+	struct path_part *part = add_path_part(w->round, "virus-scan", "The virus scan", "");
+	const struct bytes result = mime_field(mime_header_of(buffer_bytes(&probe->message)), "X-Roost-Probe-Scan");
+
+	if (!probe->has_returned)
+		set_part_state(part, PATH_UNKNOWN, "the probe has not come back");
+	else if (!bytes_equal_str(bytes_trim(result), "ok"))
+		set_part_state(part, PATH_FAILED, "the probe came back unscanned");
+}
+
 static void check_signing(struct registry_txn *t, const char *domain, const struct path_probe *probe,
                           struct path_part *part)
 {
@@ -294,6 +306,8 @@ static void add_round_parts(struct round_work *w)
 	add_way_part(w, in, "incoming", "Incoming mail");
 	if (has_filter)
 		add_filter_part(w, &in->probe);
+	if (path_scans_for_viruses(w->path->fe->config))
+		add_virus_part(w, &in->probe);
 	if (out != NULL)
 		add_way_part(w, out, "outgoing", "Outgoing mail");
 	if (out != NULL && has_filter)
@@ -328,6 +342,7 @@ struct path_round *path_round_run(struct mail_path *p, const char *list)
 	}
 	for (struct path_check *c = w->checks; c < w->checks + w->count; c++) {
 		r->mta_size_limit = MAX(r->mta_size_limit, c->size_limit);
+		r->signatures_s = MAX(r->signatures_s, c->signatures_s);
 		path_probe_fini(&c->probe);
 	}
 	free(w);

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'clamav_client.c',
   'client_curl.c',
   'client_stream.c',
   'http_any.c',

@@ -63,6 +63,8 @@ static void write_alert_message(struct buffer *text, struct arena *a, struct byt
 		mime_encode_words(text, subject, "\r\n");
 	if (alert->kinds[0] != '\0')
 		buffer_addf(text, "\r\nRoost-Problems: %s", alert->kinds);
+	/* With this field, the filter passes the mail even while the virus scanner is down. */
+	buffer_add_str(text, "\r\nX-Roost-Alert: yes");
 	buffer_add_str(
 		text, "\r\nAuto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n"
 		      "Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\n");

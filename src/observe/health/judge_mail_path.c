@@ -8,6 +8,7 @@
 	"Run `postfix check` there, and read `journalctl -u 'postfix*' -u rspamd`. After an upgrade of Debian, run `roost setup`."
 /* Where a probe fails at one of these, mail may be rejected rather than deferred, unless the queue is full. */
 #define REJECTING_STAGES "incoming outgoing signing delivery"
+#define MAX_SIGNATURES_AGE_S (3 * 24 * 3600) /* ClamAV publishes new ones every day */
 
 static const struct path_effect {
 	const char *part;
@@ -20,6 +21,7 @@ static const struct path_effect {
 	{ "submission", HEALTH_CRITICAL, "users cannot send mail there", NULL },
 	{ "submissions", HEALTH_CRITICAL, "users cannot send mail there", NULL },
 	{ "rspamd", HEALTH_CRITICAL, "incoming and outgoing mail is deferred", NULL },
+	{ "clamav", HEALTH_CRITICAL, "incoming and outgoing mail is deferred", NULL },
 	{ "redis", HEALTH_WARNING, "the spam filter cannot learn, or use what it has learned", NULL },
 	{ "unbound", HEALTH_CRITICAL, "mail from and to other sites is deferred", NULL },
 	{ "mta-sts", HEALTH_CRITICAL, "mail to other sites waits", NULL },
@@ -36,6 +38,8 @@ static const struct path_effect {
 	{ "outgoing", HEALTH_CRITICAL, "Outgoing mail does not pass", POSTFIX_ADVICE },
 	{ "filter", HEALTH_CRITICAL, "Incoming mail is not filtered",
 	  "Run `roost setup` there, which shows how the settings of Postfix and Rspamd differ from Roost's." },
+	{ "virus-scan", HEALTH_CRITICAL, "Mail is not scanned for viruses",
+	  "Run `roost config set virus_scanner clamav`. `roost setup` there shows changed files of Rspamd." },
 	{ "signing", HEALTH_CRITICAL, "Outgoing mail is not signed correctly",
 	  "Check the key with `roost dkim show`, and read `journalctl -u rspamd` there. `roost setup` shows changed settings." },
 	{ "delivery", HEALTH_CRITICAL, "Mail is not delivered",
@@ -69,6 +73,11 @@ static const char *program_advice(struct health *h, const json_t *part, const ch
 		return health_say(
 			h, "Run `roost setup` there, because %s is no longer installed, as after an upgrade of Debian.",
 			unit);
+	if (strcmp(json_get_text(part, "name"), "clamav") == 0)
+		return health_say(h,
+		                  "ClamAV needs enough memory, and the signatures that freshclam downloads. "
+		                  "Read `journalctl -u 'clamav*'` there, then run: systemctl restart %s (%s: %s)",
+		                  unit, addresses, json_get_text(part, "why"));
 	return health_say(h, "Read `journalctl -u '%s*'` there, then run: systemctl restart %s (%s: %s)", unit, unit,
 	                  addresses, json_get_text(part, "why"));
 }
@@ -171,6 +180,19 @@ static void judge_path_of(struct health *h, struct health_daemon *f, const json_
 		                      health_say(h, "Ask again in a moment%s.", first_open_part(h, parts)));
 }
 
+static void judge_virus_signatures(struct health *h, struct health_daemon *f, const json_t *path)
+{
+	const int64_t age_s = (int64_t)health_number(path, "virus_signatures_age_s");
+
+	if (age_s <= MAX_SIGNATURES_AGE_S)
+		return;
+	health_blame(h, f, HEALTH_WARNING, PROBLEM_virus_signatures_old,
+	             health_say(h, "The virus signatures on %s (%s) are %s old, so newer viruses pass",
+	                        health_host(h, f), f->name, health_duration(h, age_s)),
+	             "Read `journalctl -u clamav-freshclam` there, and check that the firewall lets DNS and HTTPS out. "
+	             "Then run: systemctl enable clamav-freshclam; systemctl restart clamav-freshclam");
+}
+
 void judge_mail_paths(struct health *h)
 {
 	HEALTH_EACH (f, h->frontends, h->frontend_count) {
@@ -179,6 +201,7 @@ void judge_mail_paths(struct health *h)
 		if (path == NULL || f->is_stopping)
 			continue;
 		judge_path_of(h, f, path);
+		judge_virus_signatures(h, f, path);
 		judge_host_certificates(h, f, path);
 	}
 }

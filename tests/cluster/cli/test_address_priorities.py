@@ -79,7 +79,7 @@ def test_a_fault_outweighs_the_holders_bonus_and_that_outweighs_the_rank(machine
     assert rate(A, failed=["dns", "delivery"]) == first, "these depend on other hosts"
     add_address(ADDRESS)
     assert rate(B) > first > second > rate(A, failed=["nginx"]) > with_fault == expired > with_faults > rate(A, failures=2) > rate(A, is_ready=False) > 0
-    assert rate(A, failures=2) == rate(A, failed=["smtp"]) == rate(A, failed=["incoming", "outgoing", "php"]), "a host that refuses mail has one fault"
+    assert rate(A, failures=2) == rate(A, failed=["smtp"]) == rate(A, failed=["clamav"]) == rate(A, failed=["incoming", "outgoing", "php"]), "a host that refuses mail has one fault"
 
 
 def test_a_spool_needs_half_as_much_again_as_the_largest_message(machine):

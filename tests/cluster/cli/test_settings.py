@@ -67,6 +67,19 @@ def test_a_setting_reaches_its_daemons_and_a_later_host(site):
     assert values(site, "user_forwarding") == on("backend", "no", "abc")
 
 
+def test_the_virus_scanner_reaches_a_later_host_and_leaves_no_file(site):
+    def scanning():
+        return {file.parent.name for file in site.glob("hosts/*/rspamd-viruses.lua") if "SCANNER = 'clamav'" in file.read_text()}
+
+    assert not scanning()
+    config(site, "set", "virus_scanner", "clamav")
+    set_up(site, "--add-host", HOSTS[2])
+    assert values(site, "virus_scanner") == on("frontend", "clamav", "abc")
+    assert scanning() == {file.parent.name for file in site.glob("hosts/*/clamav-unit.conf")} == set(HOSTS[:3])
+    config(site, "set", "virus_scanner", "none")
+    assert not scanning() and not list(site.glob("hosts/*/clamav*"))
+
+
 def test_the_narrowest_scope_wins_and_is_no_difference(site):
     config(site, "set", "login_max_failures", "3", "--host", HOSTS[1])
     config(site, "set", "login_max_failures", "4", "--role", "frontend")
@@ -274,9 +287,11 @@ def test_a_cluster_without_a_domain_has_settings(tmp_path):
     roost("setup", "--dir", tmp_path, "--mupdate", "a.test", "--server", "backenda=a.test,b.test", "--frontend", "a.test")
     assert "roost setup install" in roost("config", "set", "--dir", tmp_path, "--file", "-", input=LDAP)
     assert values(tmp_path, "ldap_password") == on("frontend", "top # secret", "a")
+    assert "needs the Postfix and Rspamd" in roost("config", "set", "--dir", tmp_path, "virus_scanner", "clamav", status=1).stderr
 
 
 REFUSALS = [
+    ("virus_scanner yes", "clamav"), ("virus_scanner clamav --host a.test", "whole site"),
     ("smtpd_banner hello", "write postfix.smtpd_banner"),
     ("quotawarn: 70", "without a colon"),
     ("maxmessagesize huge", "wants a number"), ("user_forwardin no", "user_forwarding"), ("defaultacl anyone", "wants pairs"),

@@ -284,6 +284,18 @@ def test_settings_reach_the_other_host_and_wait_for_its_upgrade(site):
     assert not (site.second.setup / "private/settings.previous").exists(), "no later fault undoes it"
 
 
+def test_the_virus_scanner_waits_for_every_host(site):
+    digests = " ".join(hashlib.sha256(key.encode()).hexdigest()[:6] for key in (*NEW_SITE_KEYS, "virus_scanner"))
+    before = revision(site.first.setup)["serial"]
+    for lack, advice in ("rspamd", "install rspamd"), ("clamav", "install clamav-daemon"), ("signatures", "freshclam"):
+        report(site, 1, known_keys=digests, known_keys_at=before, scanner_lacks=lack)
+        error = site.first.roost("config", "set", "virus_scanner", "clamav", status=1).stderr
+        assert f"no host was changed, because {SECOND} lacks" in error and advice in error
+    assert revision(site.first.setup)["serial"] == before
+    report(site, 1, known_keys=digests, known_keys_at=before)
+    site.first.roost("config", "set", "virus_scanner", "clamav")
+
+
 def test_a_change_that_another_host_cannot_apply_is_undone(site):
     digests = " ".join(hashlib.sha256(key.encode()).hexdigest()[:6] for key in (*NEW_SITE_KEYS, "quotawarn"))
     report(site, 1, known_keys=digests, known_keys_at=10 ** 5, fetched=10 ** 5, serial=0, error="its disk is full")

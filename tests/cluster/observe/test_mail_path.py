@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+import clamav
 import released
 from imap_commands import messages
 from local import Lmtp
@@ -157,6 +158,28 @@ def test_a_refusal_is_quoted_unless_a_hanging_program_explains_it(host):
     host.milter.is_hanging = True
     assert "systemctl restart rspamd" in host.reports("mail_program_down", "rspamd")["advice"]
     assert host.parts()["outgoing", None] == "unknown"
+
+
+def test_the_virus_scanner_is_checked_and_must_have_scanned_the_probe(host):
+    def old_signatures():
+        return [p["text"] for p in host.health()["problems"] if p["kind"] == "virus_signatures_old"]
+
+    with contextlib.closing(clamav.StandIn(f"{host.m.dir}/clamd")) as scanner, contextlib.ExitStack() as undo:
+        host.list.write_text(f"{host.programs}clamav {scanner.server_address} clamav-daemon\n")
+        undo.callback(reload, host.frontend, virus_scanner="none")
+        reload(host.frontend, virus_scanner="clamav")
+        host.reports("mail_path_broken", "virus-scan")
+        host.incoming.filter = (RESULTS + b"X-Roost-Probe-Scan: ok\r\n").__add__
+        host.wait_until_proved()
+        assert not old_signatures()
+        scanner.repair(age_days=4)
+        assert "4 days old" in wait_for(old_signatures, "the status has the age")[0]
+
+        scanner.result, host.outgoing.is_down = "Error writing to temporary file ERROR", True
+        wait_for(lambda: host.parts()["clamav", None] == "failed", "the scan fails")
+        assert "temporary file" in host.reports("mail_program_down", "clamav-daemon")["advice"]
+        scanner.version = "ClamAV 1.4.3"
+        wait_for(lambda: "no signatures" in host.reports("mail_program_down", "clamav-daemon")["advice"], "the status has the cause")
 
 
 def test_port_25_gets_no_probe_about_which_postfix_would_mail_the_postmaster(host):

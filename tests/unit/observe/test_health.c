@@ -75,6 +75,7 @@
 #define DEFERS SETS("f1", ""), SAYS("f1", "'settings':{'defers':{'frontend':'f2','key':'account_source'}}")
 #define ADDRESS_HELD(name, held) SAYS(name, "'service_address':{'address':'192.0.2.40','held':" #held "}")
 #define FULL_QUEUE(name) SAYS(name, "'queue':{'disk_free':0,'disk_needed':9}")
+#define SIGNATURES(age) SAYS("f1", "'mail_path':{'state':'passed','virus_signatures_age_s':" #age "}")
 #define LARGE_MTA(limit) SAYS("f1", "'mail_path':{'state':'passed','size_mismatch':{'mta':" #limit ",'roost':2000}}")
 
 static const char *const well[] = {
@@ -446,6 +447,16 @@ static const struct row {
 	  "" },
 	{ "proved path", { PATH("passed", "") }, "", "All is well" },
 	{ "unproved path", { PATH("unknown", "") }, "n mail_path_unproved f1;", "UNKNOWN: The mail path of f1" },
+	{ "signatures of three days", { SIGNATURES(259200) }, "", "All is well" },
+	{ "old signatures", { SIGNATURES(432000) }, "w virus_signatures_old f1;", "are 5 days old" },
+	{ "ClamAV is down",
+	  { PATH("failed", "{'name':'clamav','title':'ClamAV','state':'failed','unit':'clamav-daemon'}") },
+	  "c mail_program_down f1/clamav-daemon;",
+	  "freshclam" },
+	{ "mail passes unscanned",
+	  { PATH("failed", "{'name':'virus-scan','state':'failed'}") },
+	  "c mail_path_broken f1/virus-scan;",
+	  "not scanned for viruses" },
 	{ "overdue path",
 	  { SAYS("f1", "'mail_path':{'overdue':true,'age_s':600}") },
 	  "w mail_path_overdue f1;",

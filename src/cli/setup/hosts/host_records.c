@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "clock.h"
+#include "program_clamav.h"
 #include "rotation.h"
 #include "settings_trial.h"
 #include "site_hosts.h"
@@ -83,6 +84,7 @@ static bool write_own_report(void *arg, struct registry_txn *t, struct fault *wh
 	registry_set_text(record, "key", key);
 	registry_set_number(record, "fetched", plan_serial(s));
 	settings_describe_known_keys(s, record);
+	clamav_describe_host(s, record);
 	if (host_has_applied(s))
 		registry_set_number(record, "serial", plan_serial(s));
 	registry_set_text(record, "error", bytes_of(r->error));

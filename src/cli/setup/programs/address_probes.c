@@ -188,7 +188,8 @@ void address_add_fault(struct address_health *h, const char *name, enum address_
 /* Whether users need this part of the mail path, or this line of the list of programs, to send mail. */
 static bool is_needed_to_send(struct bytes name)
 {
-	return words_have(BYTES_LIT("smtp site-smtp submission submissions policy rspamd incoming outgoing"), name);
+	return words_have(BYTES_LIT("smtp site-smtp submission submissions policy rspamd clamav incoming outgoing"),
+	                  name);
 }
 
 static bool has_port_of(const struct buffer *ports, struct bytes address)

@@ -60,7 +60,8 @@ void programs_place_files(struct setup *s, struct setup_folder *f, const char **
 {
 	*missing_r = "";
 	for (const struct site_program *p = site_programs; p->name != NULL; p++) {
-		const bool is_installed = setup_find_program(s, program_local_name(s, p->executable)) != NULL;
+		const bool is_installed = p->executable == NULL ||
+		                          setup_find_program(s, program_local_name(s, p->executable)) != NULL;
 
 		if (!is_installed && folder_has_program(f, p))
 			*missing_r = arena_printf(&s->arena,
@@ -108,18 +109,26 @@ static bool await_program(struct setup *s, const struct site_program *p, struct 
 	return true;
 }
 
+static bool start_site_program(struct setup *s, const struct setup_folder *f, const struct site_program *p,
+                               struct fault *why)
+{
+	const char *unit = program_local_name(s, p->unit);
+
+	if (p->start != NULL)
+		return p->start(s, f, why);
+	if ((p->prepare != NULL && !p->prepare(s, p, why)) ||
+	    !setup_unit_refresh(s, setup_unit_is_marked(s, unit) ? "restart" : "start", unit, why) ||
+	    !await_program(s, p, why) || !setup_unit_unmark(s, unit, why))
+		return false;
+	setup_unit_print_state(s, unit);
+	return true;
+}
+
 bool programs_start(struct setup *s, const struct setup_folder *f, struct fault *why)
 {
 	for (const struct site_program *p = site_programs; p->name != NULL; p++) {
-		const char *unit = program_local_name(s, p->unit);
-
-		if (!folder_has_program(f, p))
-			continue;
-		if ((p->prepare != NULL && !p->prepare(s, p, why)) ||
-		    !setup_unit_refresh(s, setup_unit_is_marked(s, unit) ? "restart" : "start", unit, why) ||
-		    !await_program(s, p, why) || !setup_unit_unmark(s, unit, why))
+		if (folder_has_program(f, p) && !start_site_program(s, f, p, why))
 			return false;
-		setup_unit_print_state(s, unit);
 	}
 	return true;
 }

@@ -1,4 +1,5 @@
 /* program_table.c - one row for each program that setup configures beside Postfix. */
+#include "program_clamav.h"
 #include "site_address.h"
 #include "site_files.h"
 
@@ -57,6 +58,8 @@ const struct site_program site_programs[] = {
 	                         { "rspamd-state.lua", RSPAMD_DIR "roost.d/state.lua", NULL },
 	                         { "rspamd-probe.lua", RSPAMD_DIR "roost.d/probe.lua", NULL }),
 	  .check = "redis /run/redis-roost/redis.sock", .prepare = restart_rspamd_too },
+	{ .name = "ClamAV", .unit = CLAMAV_UNIT, .files = PROGRAM_FILES({ CLAMAV_FILE, CLAMAV_FILE_PATH, NULL }),
+	  .is_planned = clamav_is_planned, .start = clamav_start, .check = "clamav " CLAMAV_SOCKET },
 	{ .name = "Rspamd", .executable = "rspamd", .packages = "rspamd", .unit = "rspamd", .tested_versions = "3.4 3.12",
 	  .loss = "Spam and forged mail reach the users, From is not checked, and outgoing mail is not signed with the domains' keys.",
 	  .files = PROGRAM_FILES(
@@ -80,6 +83,7 @@ const struct site_program site_programs[] = {
 		{ "rspamd-folding.lua", RSPAMD_DIR "lua/roost-folding.lua", NULL },
 		{ "rspamd-long-lines.lua", RSPAMD_DIR "roost.d/long-lines.lua", NULL },
 		{ "rspamd-attachments.lua", RSPAMD_DIR "roost.d/attachments.lua", NULL },
+		{ "rspamd-viruses.lua", RSPAMD_DIR "roost.d/viruses.lua", NULL },
 		{ "rspamd-resent.lua", RSPAMD_DIR "roost.d/resent.lua", NULL },
 		{ "rspamd-incoming.lua", RSPAMD_DIR "roost.d/incoming.lua", NULL }),
 	  .prepare = prepare_rspamd, .address = "127.0.0.1:11332", .check = "rspamd 127.0.0.1:11332" },

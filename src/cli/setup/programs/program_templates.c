@@ -4,6 +4,7 @@
 
 #include "embedded.h"
 #include "file.h"
+#include "program_clamav.h"
 #include "program_settings.h"
 #include "setup_mx.h"
 #include "site_programs.h"
@@ -24,6 +25,7 @@ static const char *template_variable(struct setup *s, struct bytes name, const c
 	const struct {
 		const char *name, *value;
 	} variables[] = {
+		{ "CLAMAV_SOCKET", CLAMAV_SOCKET },
 		{ "DOMAIN", s->domain },
 		{ "FRONTEND_GROUP", s->roles == SETUP_ROLES_SEPARATE ? "roost-frontend" : "roost" },
 		{ "HOST", host },
@@ -35,6 +37,7 @@ static const char *template_variable(struct setup *s, struct bytes name, const c
 		{ "PUBLIC_NAME", s->public_names.at[0] },
 		{ "SOCKETMAP", SETUP_SOCKETMAP },
 		{ "USUAL_MAX_MESSAGE", NEW_SITE_MAX_MESSAGE },
+		{ "VIRUS_SCANNER", clamav_is_planned(s) ? "clamav" : "none" },
 		{ "WEBMAIL_STATUS", SETUP_WEBMAIL_STATUS },
 	};
 

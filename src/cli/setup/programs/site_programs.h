@@ -14,7 +14,7 @@ struct program_file {
 
 struct site_program {
 	const char *name;       /* for the operator */
-	const char *executable; /* that shows that it is installed */
+	const char *executable; /* that shows that it is installed; NULL: it gets its files in any case */
 	const char *packages;   /* for apt-get */
 	const char *loss;       /* a sentence about what the site lacks without it */
 	const char *unit;
@@ -26,6 +26,8 @@ struct site_program {
 	const char *(*file_text)(struct setup *s, const char *name, const char *host, struct fault *why);
 	/* Runs after the files are installed, and before the unit starts. May be NULL. */
 	bool (*prepare)(struct setup *s, const struct site_program *p, struct fault *why);
+	/* Replaces the usual start of the unit. May be NULL. */
+	bool (*start)(struct setup *s, const struct setup_folder *f, struct fault *why);
 	const char *address; /* that accepts connections once it has started; NULL: the state of the unit shows that */
 	const char *check;   /* "NAME ADDRESS", by which the frontend checks it (docs/reference/status.md) */
 };

@@ -7,6 +7,7 @@
 
 #include "local_edits.h"
 #include "plan_steps.h"
+#include "program_clamav.h"
 #include "program_settings.h"
 #include "settings_trial.h"
 #include "settings_view.h"
@@ -113,9 +114,12 @@ static bool run_trials(const struct setup *options, struct change_run *run, stru
  * settings again, which completes an interrupted one. */
 static enum step_result edit_by_request(struct setup *s, struct change_run *run, struct fault *why)
 {
+	const bool had_scanner = clamav_is_planned(s);
 	struct site_settings *first;
 
 	if (!settings_request_put(s, run->request, &first, why) || !settings_check_hosts(s, why))
+		return STEP_FAILED;
+	if (!had_scanner && clamav_is_planned(s) && !clamav_check_hosts(s, why))
 		return STEP_FAILED;
 	if (s->starts_hosts && !run->has_adopted && settings_request_meets_edits(s, run->request)) {
 		struct site_settings *changed = s->settings;

@@ -94,7 +94,8 @@ static bool has_other_value(const struct site_setting *x, const struct site_sett
 static bool has_other_mail_setting(const struct site_settings *all, const struct site_settings *others)
 {
 	for (const struct site_setting *x = all->first; x != NULL; x = x->next) {
-		if (setting_key_matches(POSTFIX_KEY_PREFIX "* /etc/postfix/* /etc/rspamd/* lmtp_listen", x->key) &&
+		if (setting_key_matches(POSTFIX_KEY_PREFIX "* /etc/postfix/* /etc/rspamd/* lmtp_listen virus_scanner",
+		                        x->key) &&
 		    has_other_value(x, others))
 			return true;
 	}

@@ -31,6 +31,11 @@ PROBLEM(mail_path_overdue, AS_WARNING, MAIL_DELAYED,
 	"The mail path of {} is not being checked", "The mail path of {} is checked again",
 	"A frontend has not checked [its mail path](status.md#the-mail-path) for an interval and nine timeouts.")
 
+PROBLEM(virus_signatures_old, AS_WARNING, NO_EFFECT,
+	"The virus signatures of {} are old", "The virus signatures of {} are current again",
+	"The newest signatures that a host's [ClamAV](../viruses.md) has loaded were published more than three days "
+	"ago. Mail is still scanned with them.")
+
 PROBLEM(mta_accepts_larger_messages, AS_WARNING, MAIL_AT_RISK,
 	"Postfix at {} accepts too large messages", "The size limits at {} agree again",
 	"A port of a host's Postfix offers a larger `SIZE` than its frontend's `maxmessagesize`, so such mail is "

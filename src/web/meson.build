@@ -40,6 +40,7 @@ web_files = files(
   'console/restore.js',
   'console/rooms.js',
   'console/sending.js',
+  'console/rules.js',
   'console/settings.js',
   'console/team.js',
   'console/tokens.js',

@@ -7,9 +7,9 @@ import { size, time } from "../shared/format.js";
 import { pagedList } from "../shared/list.js";
 import { loaded } from "../shared/load.js";
 import { notify } from "../shared/notice.js";
-import { SENDERS_HELP, sendersView } from "../shared/senders.js";
 import { badge, button, card, facts, quiet, state } from "../shared/widgets.js";
 import { change, rowButton, watchPage } from "./parts.js";
+import { userSendersCard } from "./rules.js";
 import { userTabs } from "./user-tabs.js";
 
 const routeOf = (user, script) => path`/users/${user}/scripts/${script}`;
@@ -106,7 +106,7 @@ function settingsCard(user) {
 	])));
 }
 
-export function userFiltersPage({ names: [user] }) {
+export function userFiltersPage({ caller, names: [user] }) {
 	const actions = script => [
 		rowButton("Edit", script.name, () => edit(user, script, list.reload)),
 		rowButton(script.active ? "Deactivate" : "Activate", script.name, () => toggle(user, script, list.reload)),
@@ -124,5 +124,5 @@ export function userFiltersPage({ names: [user] }) {
 	return [userTabs(user, "/filters"), settingsCard(user), card("Sieve scripts", {
 		about: "The active script filters the user's new mail.",
 		actions: button("New script", () => create(user, list.reload), { kind: "small", symbol: "plus" }),
-	}, list), card("Allowed and blocked senders", { about: SENDERS_HELP }, sendersView(path`/users/${user}/senders`))];
+	}, list), userSendersCard(user, caller)];
 }

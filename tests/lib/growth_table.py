@@ -169,6 +169,11 @@ SHARING = """
     GET /aliases/x@big.example
     PATCH /aliases/x@big.example {"hidden": true}
     DELETE /aliases/x@big.example</targets/$filler|>
+    roost rule <block far.example|refuse .iso|list|remove far.example .iso> --domain big.example
+    roost rule test $filler --from pat@far.example
+    POST /rules {"action": "block", "value": "far.example", "site": true}
+    GET /rules<?limit=$page|/test?to=$filler&from=pat@far.example>
+    DELETE /rules?value=far.example&site=true
 """
 
 DOMAINS = """
@@ -238,6 +243,7 @@ SECTIONS = [
     *map(rows, (SHARING, DOMAINS, ACCESS, REFUSED, SERVERS, HAND_OVERS)),
     # docs/reference/scale.md lists the rest.
     rows("<GET /trace?user=|roost trace --user >$ann", "it reads the trace record, which grows up to `trace_size`"),
+    rows("roost rule <allow|remove> far.example --site", "it looks for the sender's mail in the trace record"),
     rows("""roost session <record $ann|recording $ann|record $ann --stop>
             PUT /users/$ann/recording {}
             <GET|DELETE> /users/$ann/recording""", "it reads the frontends' recordings, which grow up to an eighth of `trace_size`"),

@@ -14,9 +14,10 @@ from roost import PASSWORD, ROOST, Raw, wait_for
 NAMES = {"user": "ann@one.example", "domain": "one.example", "alias": "info@one.example", "target": "ann@one.example", "group": "staff@one.example",
          "member": "ann@one.example", "folder": "Sales@one.example", "identifier": "ann@one.example", "script": "work", "server": "backenda",
          "partition": "default", "frontend": "frontend1", "mailbox": "one.example!user.ann", "name": "new@one.example", "address": "new@one.example",
-         "members": "ann@one.example", "rights": "all", "text": "discard;", "password": "new password"}
+         "members": "ann@one.example", "rights": "all", "text": "discard;", "password": "new password",
+         "to": "info@one.example", "from": "pat@example.net"}
 # A domain's administrator may send these changes without naming anything in a domain.
-NEUTRAL_CHANGES = {"createToken", "checkScript"}
+NEUTRAL_CHANGES = {"createToken", "checkScript", "setRule", "deleteRule"}
 
 
 @pytest.fixture(scope="module")
@@ -224,7 +225,7 @@ def test_tokens(site, unchanged):
 # The commands that no route names in x-command, with the operation that does their work.
 COVERED = {
     "user passwd": "updateUser", "user set": "updateUser", "user disable": "updateUser", "user enable": "updateUser", "user rename": "updateUser",
-    "user list": "listUsers", "user blocked": "listUsers", "sieve deactivate": "activateScript",
+    "user list": "listUsers", "user blocked": "listUsers", "sieve deactivate": "activateScript", "rule block": "setRule", "rule refuse": "setRule",
 }
 LOCAL = {
     "It is a daemon, or starts some": "backend, frontend, login, mupdate, mupdate etcd, demo, queue serve, host serve, queue serve-copies",

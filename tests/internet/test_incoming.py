@@ -6,41 +6,17 @@ import smtplib
 import dkim
 import pytest
 
-from internet import OUTSIDE, STRANGER, message, new_subject
+from internet import OUTSIDE, message, new_subject
 from roost import wait_for
-from signed_dns import quoted
+from strangers import SPAMMY, new_domain, refusal, send
 
 GTUBE = "XJS*C4JDBQADN1.NSBN3*2IDNEN*GTUBE-STANDARD-ANTI-UBE-TEST-EMAIL*C.34X"
-# Together these score more than 15.
-SPAMMY = {"X_Spam_Flag": "YES", "X_KLMS_AntiSpam_Status": "spam", "X_UI_Filterresults": "junk:10", "X_Forefront_Antispam_Report": "SFV:SPM"}
 
 
 @pytest.fixture
 def user(site):
     site.add_user(name := new_subject().replace("note", "reader"))
     return f"{name}@example.org"
-
-
-def send(site, sender, recipient, source=STRANGER, above=b"", **fields):
-    """Sends an unsigned message to port 25, and returns its subject."""
-    with site.smtp(source=source, helo="mx.example.net" if source == OUTSIDE else "stranger.example.com") as smtp:
-        smtp.sendmail(sender, recipient, above + message(sender, recipient, subject := new_subject(), **fields))
-    return subject
-
-
-def refusal(*args, **fields):
-    with pytest.raises(smtplib.SMTPResponseException) as error:
-        send(*args, **fields)
-    return f"{error.value.smtp_code} {error.value.smtp_error.decode()}"
-
-
-def new_domain(site, spf="v=spf1 -all", policy=None):
-    domain = f"{new_subject()}.com"
-    site.dns.set(domain, "MX", "10 mx.example.net.")
-    site.dns.set(domain, "TXT", quoted(spf))
-    if policy:
-        site.dns.set(f"_dmarc.{domain}", "TXT", quoted(f"v=DMARC1; p={policy}"))
-    return domain
 
 
 def is_spam(site, user, subject):
@@ -51,7 +27,7 @@ def is_spam(site, user, subject):
 
 def test_good_mail_arrives_with_our_results_alone(site, user):
     forged = (b"Authentication-Results: mail.example.org; dmarc=pass made.up\r\nAUTHENTICATION-RESULTS: (x) \"mail.example.org\"; made.up\r\n"
-              b"X-Spam-Status: No, made.up\r\nX-Spam-Score: -99 made.up\r\nX-Roost-Verified-From: boss@made.up\r\nX-Roost-Probe: made.up\r\n")
+              b"X-Spam-Status: No, made.up\r\nX-Spam-Score: -99 made.up\r\nX-Roost-Verified-From: boss@made.up\r\nX-Roost-Probe: made.up\r\nX-Roost-Filter: made.up\r\n")
     site.provider.send("pat@example.net", user, forged + message("pat@example.net", user, subject := new_subject()))
     folder, found = site.stored(user, subject)
     [results] = found.get_all("Authentication-Results")
@@ -77,7 +53,7 @@ def reconfigure_postfix(site, command):
 def test_a_host_without_the_filter_removes_the_field_that_backends_trust(site, user):
     reconfigure_postfix(site, "cp /etc/postfix/main.cf /root/with-filter.cf; postconf filter_milter=")
     try:
-        _, found = site.stored(user, send(site, "pat@example.net", user, above=b"x-roost-verified-from : boss@made.up\r\nX-Roost-Verified-From:\r\n boss@made.up\r\n"))
+        _, found = site.stored(user, send(site, "pat@example.net", user, above=b"X-Roost-Filter: made.up\r\nx-roost-verified-from : boss@made.up\r\nX-Roost-Verified-From:\r\n boss@made.up\r\n"))
     finally:
         reconfigure_postfix(site, "cp /root/with-filter.cf /etc/postfix/main.cf")
     assert found["Authentication-Results"] is None and "made.up" not in found.as_string()

@@ -57,7 +57,7 @@ static bool mark_unfiltered_rules(void *arg, struct registry_txn *t, struct faul
 			continue;
 		if (!c->has_filter)
 			row->no_effect =
-				"this rule needs the spam filter of `roost setup`, and no host has reported one";
+				"this rule needs the spam filter that setup installs, and no host has reported one";
 		else if (row->networks != NULL &&
 		         mail_rules_is_own_domain(t, a->config, sender_entry_domain(row->value)))
 			row->no_effect = "this sender now belongs to the site, so no network can vouch for it";
@@ -107,6 +107,8 @@ static bool mark_unvouched_senders(void *arg, struct registry_txn *t, struct fau
 		const struct sender_evidence *e = &c->evidence[i];
 		struct rule_row *row = c->row_of[i];
 
+		if (row->networks != NULL && row->no_effect != NULL)
+			continue;
 		if (e->unverified == 0 || e->verified > 0 || is_sender_admitted(a, t, row, e->last_unverified_client))
 			continue;
 		row->last_client = arena_str(a->arena, bytes_of(e->last_unverified_client));
@@ -127,7 +129,7 @@ void rule_rows_check_senders(struct rule_rows *rows, const struct rule_scope *sc
 	struct fault ignored;
 
 	for (size_t i = 0; i < rows->count && c.evidence_count < SENDER_EVIDENCE_MAX; i++) {
-		if (rows->at[i].action != SENDER_ALLOWED || rows->at[i].no_effect != NULL)
+		if (rows->at[i].action != SENDER_ALLOWED)
 			continue;
 		c.row_of[c.evidence_count] = &rows->at[i];
 		c.evidence[c.evidence_count++].sender = rows->at[i].value;

@@ -1,0 +1,91 @@
+"""The rules for mail with the real Postfix and Rspamd (docs/rules.md)."""
+import json
+
+import pytest
+
+import attached
+from internet import OUTSIDE, STRANGER, new_subject
+from roost import wait_for
+from strangers import SPAMMY, new_domain, refusal, send
+
+
+@pytest.fixture
+def firm(site):
+    """A new domain with the user ann."""
+    site.add_domain(domain := f"{new_subject()}.org")
+    site.add_user(f"ann@{domain}")
+    return domain
+
+
+def decisions(site, author):
+    def find():
+        events = json.loads(site.sh(f"roost trace --from {author} --json 2>/dev/null || true") or "{}").get("events", [])
+        return [event for event in events if event["event"] == "mail.message.judged"]
+    return wait_for(find, "the decision is in the trace")
+
+
+def test_a_supplier_without_spf_is_admitted_by_its_network(site, firm):
+    ann, supplier = f"ann@{firm}", new_domain(site, spf=None)
+    author = f"bills@{supplier}"
+    assert refusal(site, author, ann, **SPAMMY).startswith("554 5.7.1 Spam")
+    [refused] = decisions(site, author.upper())
+    assert (refused["outcome"], refused["reason"], refused["client"], refused["verified"]) == ("refuse", "score", STRANGER, "no")
+    assert float(refused["score"]) >= 15 and "SPAM_FLAG(5.0)" in refused["symbols"]
+
+    printed = site.sh(f"roost user senders {ann} --allow {supplier}")
+    assert "neither SPF nor DKIM has vouched" in printed and STRANGER in printed
+    assert "no effect" not in site.sh(f"roost rule allow {supplier} --domain {firm} --network {STRANGER}")
+    folder, found = site.stored(ann, send(site, author, ann, **SPAMMY))
+    assert (folder, found["X-Spam-Flag"], found["X-Roost-Verified-From"]) == ("INBOX", None, None)
+    assert "warning" not in site.sh(f"roost user senders {ann}")
+
+    # Neither another network nor another domain gains by that, whatever the message claims.
+    assert refusal(site, author, ann, OUTSIDE, f"X-Roost-Filter: client={STRANGER}\r\n".encode(), **SPAMMY).startswith("554 ")
+    subject = send(site, author, [ann, "fred@example.org"], To=ann, **SPAMMY)
+    assert (site.stored(ann, subject)[0], site.stored("fred", subject)[0]) == ("INBOX", "Junk")
+    site.sh(f"roost rule allow org --domain {firm} --network {STRANGER}")
+    assert site.stored(ann, send(site, "pat@example.net", ann, From="fred@example.org"))[0] == "Junk"
+
+
+def test_a_block_holds_for_mailboxes_and_forwarding_aliases(site, firm):
+    ann, outside = f"ann@{firm}", f"{new_subject()}@example.net"
+    site.sh(f"""roost alias add out@{firm} lost-{outside}; roost alias add both@{firm} {ann} lost-{outside}
+                roost alias add {(other := new_subject() + '@example.org')} {outside}; roost rule block pat@example.net --domain {firm}""")
+    assert site.stored(ann, site.deliver(ann))[0] == "Junk"
+    assert f"the domain {firm} has blocked pat@example.net" in site.sh(f"roost trace --user {ann}")
+    assert "no mailbox here" in refusal(site, "pat@example.net", f"out@{firm}", OUTSIDE)
+    subject = site.deliver([f"both@{firm}", other], To=other)
+    assert site.stored(ann, subject)[0] == "Junk" and site.provider.received(outside, subject).spf == "pass"
+    assert f"lost-{outside}" not in site.sh(f"roost trace {subject}@example.net")
+
+
+def test_a_domain_refuses_a_kind_of_attachment_for_itself_alone(site, firm):
+    ann, drawing = f"ann@{firm}", attached.part(name="plan.DWG")
+    site.sh(f"roost rule refuse .dwg --domain {firm}; roost rule allow example.net --domain {firm}")
+    assert attached.incoming(site, drawing, recipient=ann) == "554 5.7.1 This kind of attachment is not accepted, also not in an archive: .dwg"
+    assert attached.incoming(site, drawing) == attached.submitted(site, drawing) == "250"
+    many = attached.part(attached.zipped({f"file.e{n}": "x" for n in range(30)} | {f"log.{n}": "x" for n in range(200)}), "logs.zip")
+    subject, text = attached.mail("pat@example.net", ann, many, drawing)
+    site.provider.send("pat@example.net", [ann, "fred@example.org"], text)
+    assert (site.stored(ann, subject)[0], site.stored("fred", subject)[0]) == ("Junk", "INBOX")
+    padded = attached.part(attached.zipped({f"file.e{n}": "x" for n in range(120)}), "padded.zip")
+    assert "too many kinds" in attached.incoming(site, padded)
+
+    with site.submission("fred") as smtp:
+        assert attached.reply(smtp, "fred@example.org", ann, attached.mail("fred@example.org", ann, drawing)[1]).startswith("554 ")
+    site.add_user(forwarder := f"{new_subject()}@example.org")
+    site.sh(f"roost user forward {forwarder} {ann}")
+    subject, text = attached.mail("pat@example.net", forwarder, drawing)
+    site.provider.send("pat@example.net", forwarder, text)
+    assert site.stored(ann, subject)[0] == "Junk"
+
+
+def test_the_last_known_rules_hold_without_the_directory(site, firm):
+    ann = f"ann@{firm}"
+    site.sh(f"roost rule block example.net --domain {firm}")
+    site.stored(ann, site.deliver(ann))
+    with site.stopped("roost-mupdate"):
+        subject = site.deliver(ann)
+        assert attached.incoming(site, attached.part(name="invoice.pdf.exe"), recipient=ann).startswith("554 ")
+    assert site.stored(ann, subject)[0] == "Junk"
+    site.host.until("roost rule list")

@@ -92,6 +92,7 @@ local function is_exempt(task)
 end
 
 -- The rule has the name of the only symbol that it sets.
+rspamd_config:set_metric_symbol { name = 'ROOST_PARTLY_SCANNED', score = 0, description = 'A limit of ClamAV was reached' }
 roost.rule('ROOST_PARTLY_SCANNED', 'check', function(task)
   if is_exempt(task) then
     return

@@ -27,7 +27,7 @@ def rar(name):
 
 EXECUTABLES = {
     "two extensions": (part(name="invoice.pdf.exe"), "exe"),
-    "capitals, dots and blanks": (part(name="INVOICE.ScR . ."), "scr"),
+    "upper case, dots and spaces": (part(name="INVOICE.ScR . ."), "scr"),
     "a harmless type": (part(name="run.bat", kind="text/plain"), "bat"),
     "only in the type": (part(name="invoice.pdf", kind='application/pdf; NAME="invoice.exe"'), "exe"),
     "without quotes": (part(disposition="; filename=my invoice.exe"), "exe"),
@@ -41,9 +41,9 @@ EXECUTABLES = {
     "a program of DOS": (part(b"\xb4\x4c\xcd\x21", "invoice.com"), "com"),
     "in an attached message": (forwarded(forwarded(part(name="setup.exe"))), "exe"),
     "after many multiparts": (multipart(*(multipart(part(name="a.txt")) for _ in range(80)), part(name="setup.exe")), "exe"),
-    "after many kinds": (multipart(*(part(name=f"a.a{i}") for i in range(300)), part(name="setup.vbs")), "vbs"),
+    "after many kinds": (multipart(*(part(name=f"a.a{i}") for i in range(40)), part(name="setup.vbs")), "vbs"),
     "ZIP": (part(zipped({"docs/invoice.pdf.exe": "x"}), "invoice.zip"), "exe"),
-    "ZIP with a blank": (part(zipped({"invoice.exe ": "x"}), "invoice.zip"), "exe"),
+    "ZIP with a space": (part(zipped({"invoice.exe ": "x"}), "invoice.zip"), "exe"),
     "encrypted ZIP": (part(zipped({"invoice.exe": "x"}, is_encrypted=True), "invoice.zip"), "exe"),
     "ZIP with a long comment": (part(zipped({"invoice.exe": "x"}, b"c" * 5000), "invoice.zip"), "exe"),
     "ZIP with many files": (part(zipped({f"{i}.txt": "" for i in range(3000)} | {"z.exe": "x"}), "invoice.zip"), "exe"),

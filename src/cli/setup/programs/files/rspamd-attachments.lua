@@ -24,7 +24,7 @@ local DOCUMENT_MARKS = set_of '[Content_Types].xml mimetype'
 -- What Rspamd recognizes by the content.
 local PAGES_AND_PICTURES = set_of 'html pdf png jpg gif'
 
--- Windows ignores trailing dots and blanks. In an archive's names, Rspamd may have replaced a blank by "?".
+-- Windows ignores trailing dots and spaces. In an archive's names, Rspamd may have replaced a space by "?".
 -- The name is reversed, because a pattern that is anchored only at its end takes quadratic time.
 local function extension_of(name)
   local reversed = name:reverse():match('^[%c .?]*([A-Za-z0-9_-]+)%.')

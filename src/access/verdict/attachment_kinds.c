@@ -3,7 +3,7 @@
 
 #include "words.h"
 
-bool attachment_kind_is_meant(struct bytes text)
+bool is_attachment_kind(struct bytes text)
 {
 	if (bytes_find(text, '@') < text.n)
 		return false;

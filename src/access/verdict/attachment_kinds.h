@@ -14,7 +14,7 @@
 #define TOO_MANY_EXTENSIONS "*"
 
 /* Whether TEXT names a kind, although perhaps an invalid one, rather than a sender. */
-bool attachment_kind_is_meant(struct bytes text);
+bool is_attachment_kind(struct bytes text);
 /* The stored form of TEXT, in A. It accepts "iso", ".iso" and "*.iso" in any letter case. NULL with WHY. */
 const char *attachment_kind_parse(struct bytes text, struct arena *a, struct fault *why);
 /* The first of EXTENSIONS that is of KIND, or nothing. They have no dots, and are separated by white space. */

@@ -80,7 +80,7 @@ static void add_verdict_reason(struct buffer *to, const struct mail_verdict *v)
 		add_attachment_reason(to, v);
 		break;
 	case WHY_VIRUS:
-		buffer_addf(to, "ClamAV has found %.*s in it", BYTES_FMT(v->detail));
+		buffer_addf(to, "the virus scanner reports %.*s", BYTES_FMT(v->detail));
 		break;
 	}
 }

@@ -51,7 +51,7 @@ static bool add_rule_value(struct rule_edit *e, struct bytes text, struct fault 
 	struct rule_value value = { .is_kind = e->command == RULE_REFUSE };
 	char entry[MAX_LISTED_SENDER_LENGTH + 1];
 
-	if (attachment_kind_is_meant(text) && e->command == RULE_REMOVE)
+	if (is_attachment_kind(text) && e->command == RULE_REMOVE)
 		value.is_kind = true;
 	if (value.is_kind)
 		value.text = attachment_kind_parse(text, a, why);

@@ -25,7 +25,7 @@ static bool read_tested_sender(const struct args *a, const char *option, struct 
 	return true;
 }
 
-/* Windows ignores dots and blanks at the end of a name. */
+/* Windows ignores dots and spaces at the end of a name. */
 static struct bytes tested_extensions(const struct args *a)
 {
 	struct buffer extensions = { 0 };

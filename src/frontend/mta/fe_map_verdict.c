@@ -175,7 +175,7 @@ static void write_refusal(struct buffer *to, const struct mail_verdict *v)
 {
 	buffer_add_str(to, "refuse");
 	if (v->reason == WHY_VIRUS) {
-		buffer_add_str(to, " The message contains a virus: ");
+		buffer_add_str(to, " The virus scanner refuses the message: ");
 		add_refusal_detail(to, v->detail);
 	} else if (v->reason == WHY_ATTACHMENT && bytes_equal_str(v->detail, TOO_MANY_EXTENSIONS)) {
 		buffer_add_str(to, " The attachments have too many kinds of files to be checked");

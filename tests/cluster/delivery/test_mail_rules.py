@@ -160,7 +160,7 @@ def test_attachments_and_viruses_are_refused_whoever_sends_them(m, firm):
     rule(m, "refuse", "*.ISO", "docm", "--domain", firm)
     friend = {"author": author, "verified": author}
     assert answer(m, ann, fred, extensions="pdf zip scr", **friend).endswith("not accepted, also not in an archive: .scr")
-    assert answer(m, ann, virus="Test\tVirus%s", **friend) == "refuse The message contains a virus: Test?Virus?s"
+    assert answer(m, ann, virus="Test\tVirus%s", **friend) == "refuse The virus scanner refuses the message: Test?Virus?s"
     assert "too many kinds" in answer(m, fred, extensions="*")
     assert answer(m, ann, extensions="pdf exes is", **friend) == "allow local"
     assert tried(m, ann, author, "--attachment", "invoice.pdf.EXE. ") == ("refuse", "attachment", "site", "executables")

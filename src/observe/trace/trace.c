@@ -204,8 +204,8 @@ static struct bytes recorded_subject(struct bytes subject)
 
 static void hide_addresses(struct trace_line *l)
 {
-	/* The reason names the rule, which may be a domain without an @. */
-	l->text[TRACE_WHY] = l->text[TRACE_RULE].n > 0 ? BYTES_NONE : trace_censor(l->text[TRACE_WHY]);
+	/* A decision's sentence names rules, which may be domains without an @. */
+	l->text[TRACE_WHY] = l->kind == TRACE_JUDGED ? BYTES_NONE : trace_censor(l->text[TRACE_WHY]);
 	l->text[TRACE_QUEUE] = trace_censor(l->text[TRACE_QUEUE]);
 	l->text[TRACE_MSGID] = l->text[TRACE_FROM] = l->text[TRACE_TO] = BYTES_NONE;
 	l->text[TRACE_AUTHOR] = l->text[TRACE_RULE] = BYTES_NONE;

@@ -2,7 +2,6 @@
 import contextlib
 import pathlib
 import re
-import shutil
 import time
 
 import pytest
@@ -11,6 +10,7 @@ import api_site
 from local import Lmtp
 from registry import Registry, wait_for_copies
 from roost import PASSWORD, Murder, Raw, reload, roost, wait_for
+from trace_record import skip_on_a_full_disk
 
 OUTLOOK = 'ID ("name" "Microsoft Office 365" "version" "15.20" "vendor" "Microsoft Corporation")'
 MESSAGE = "Subject: confidential\r\n\r\nconfidential\r\n"
@@ -27,12 +27,6 @@ def start_cluster():
         with contextlib.closing(m.at("admin")) as admin:
             ok(admin, f"CREATE user/{name}")
     return m
-
-
-def skip_on_a_full_disk(m):
-    disk = shutil.disk_usage(m.dir)
-    if disk.free < min(disk.total / 5, 2 << 30):
-        pytest.skip("the record pauses on a disk that is nearly full")
 
 
 def ok(c, *commands):

@@ -3,4 +3,5 @@ unit_tests = {
   'gather': ['admin'],
   'health': ['admin'],
   'problem_kind': ['health'],
+  'trace_search': ['trace'],
 }

@@ -77,8 +77,7 @@ bool story_has_limited_host(const struct story *s);
 /* Whether one of those that have answered records subjects. */
 bool story_has_subjects(const struct story *s);
 void story_fini(struct story *s);
-/* Send the terms to all hosts at once, but for those that have failed, and add the events that are new.
- */
+/* Send the terms concurrently to all hosts that have not failed, and add the events that are new. */
 void story_ask(struct story *s);
 
 /* story_http.c and story_legacy.c. Each blocks, and returns false with h->why. A search sends the terms, appends the

@@ -37,11 +37,12 @@ const struct intent_origin *lmtp_origin(const struct lmtp_session *s, struct are
 {
 	struct intent_origin *o = client_origin(&s->client, a);
 	const struct bytes message = bytes_from(buffer_bytes(&s->body), s->body_start);
+	const struct trace_header header = trace_header_describe(message, trace_records_subjects(), a);
 
-	trace_header_describe(message, a, &o->author, trace_records_subjects() ? &o->subject : NULL);
-	trace_header_read(message, &o->msgid, &o->queue);
-	o->msgid = arena_copy(a, o->msgid);
-	o->queue = arena_copy(a, o->queue);
+	o->msgid = header.msgid;
+	o->queue = header.queue;
+	o->author = header.author;
+	o->subject = header.subject;
 	o->sender = s->from.n > 0 ? arena_copy(a, s->from) : BYTES_LIT("<>");
 	return o;
 }

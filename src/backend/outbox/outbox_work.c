@@ -338,7 +338,7 @@ static void trace_job(const struct job_work *w, enum trace_kind kind)
 		.number = { [TRACE_SIZE] = w->text.n, [TRACE_DUR] = (clock_mono_ns() - w->began_ns) / 1000 },
 	};
 
-	trace_header_read(buffer_bytes(&w->text), &l.text[TRACE_MSGID], NULL);
+	l.text[TRACE_MSGID] = trace_header_msgid(buffer_bytes(&w->text));
 	trace_tell(&l);
 }
 

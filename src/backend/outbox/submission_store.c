@@ -93,7 +93,7 @@ struct trace_line submission_trace_line(enum trace_kind kind, const json_t *obje
 		                .number[TRACE_SIZE] = message.n };
 
 	if (message.n > 0)
-		trace_header_read(message, &l.text[TRACE_MSGID], NULL);
+		l.text[TRACE_MSGID] = trace_header_msgid(message);
 	return l;
 }
 

@@ -17,15 +17,13 @@ struct fe_lmtp_waiter {
 
 static void name_message(struct fe_lmtp *s)
 {
-	struct bytes msgid, queue, author, subject = BYTES_NONE;
 	struct arena a = { 0 };
+	const struct trace_header header = trace_header_describe(buffer_bytes(&s->body), trace_records_subjects(), &a);
 
-	trace_header_read(buffer_bytes(&s->body), &msgid, &queue);
-	buffer_add(&s->msgid, msgid);
-	buffer_add(&s->queue, queue);
-	trace_header_describe(buffer_bytes(&s->body), &a, &author, trace_records_subjects() ? &subject : NULL);
-	buffer_add(&s->author, author);
-	buffer_add(&s->subject, subject);
+	buffer_add(&s->msgid, header.msgid);
+	buffer_add(&s->queue, header.queue);
+	buffer_add(&s->author, header.author);
+	buffer_add(&s->subject, header.subject);
 	arena_fini(&a);
 	if (!s->is_over_size && s->no_room == NULL)
 		s->size = s->body.n;

@@ -54,13 +54,9 @@ static struct bytes queue_id_of(struct bytes received)
 	return BYTES_NONE;
 }
 
-void trace_header_read(struct bytes message, struct bytes *msgid_r, struct bytes *queue_r)
+struct bytes trace_header_msgid(struct bytes message)
 {
-	const struct bytes header = mime_header_of(bytes_sub(message, 0, TRACE_HEADER_MAX));
-
-	*msgid_r = trace_bare_msgid(mime_field(header, "Message-ID"));
-	if (queue_r != NULL)
-		*queue_r = queue_id_of(mime_field(header, "Received"));
+	return trace_bare_msgid(mime_field(mime_header_of(bytes_sub(message, 0, TRACE_HEADER_MAX)), "Message-ID"));
 }
 
 static void add_first_author(struct buffer *to, const struct mime_address *address)
@@ -74,18 +70,40 @@ static void add_first_author(struct buffer *to, const struct mime_address *addre
 	buffer_add(to, address->host);
 }
 
-void trace_header_describe(struct bytes message, struct arena *a, struct bytes *author_r, struct bytes *subject_r)
+static struct bytes author_in_field(struct bytes field, struct arena *a)
 {
-	const struct bytes header = mime_header_of(bytes_sub(message, 0, TRACE_HEADER_MAX));
-	struct buffer text = { 0 };
+	struct buffer author = { 0 };
 
-	mime_each_address(bytes_sub(mime_field(header, "From"), 0, MAX_DESCRIBED_FIELD), add_first_author, &text);
-	*author_r = arena_copy(a, buffer_bytes(&text));
-	if (subject_r != NULL) {
-		buffer_clear(&text);
-		charset_decode_header(bytes_sub(mime_field(header, "Subject"), 0, MAX_DESCRIBED_FIELD), &text);
-		mime_squeeze(&text, 0);
-		*subject_r = arena_copy(a, bytes_trim(buffer_bytes(&text)));
+	mime_each_address(bytes_sub(field, 0, MAX_DESCRIBED_FIELD), add_first_author, &author);
+	return arena_adopt(a, &author);
+}
+
+static struct bytes subject_in_field(struct bytes field, struct arena *a)
+{
+	struct buffer subject = { 0 };
+
+	charset_decode_header(bytes_sub(field, 0, MAX_DESCRIBED_FIELD), &subject);
+	mime_squeeze(&subject, 0);
+	return bytes_trim(arena_adopt(a, &subject));
+}
+
+struct trace_header trace_header_describe(struct bytes message, bool wants_subject, struct arena *a)
+{
+	struct bytes rest = mime_header_of(bytes_sub(message, 0, TRACE_HEADER_MAX)), name, body;
+	struct bytes msgid = BYTES_NONE, received = BYTES_NONE, from = BYTES_NONE, subject = BYTES_NONE;
+
+	while (mime_next_field(&rest, &name, &body)) {
+		if (msgid.p == NULL && bytes_equal_nocase(name, BYTES_LIT("Message-ID")))
+			msgid = body;
+		else if (received.p == NULL && bytes_equal_nocase(name, BYTES_LIT("Received")))
+			received = body;
+		else if (from.p == NULL && bytes_equal_nocase(name, BYTES_LIT("From")))
+			from = body;
+		else if (subject.p == NULL && bytes_equal_nocase(name, BYTES_LIT("Subject")))
+			subject = body;
 	}
-	buffer_fini(&text);
+	return (struct trace_header){ .msgid = arena_copy(a, trace_bare_msgid(msgid)),
+		                      .queue = arena_copy(a, queue_id_of(received)),
+		                      .author = author_in_field(from, a),
+		                      .subject = wants_subject ? subject_in_field(subject, a) : BYTES_NONE };
 }

@@ -8,11 +8,18 @@
 
 /* What stands between < and >; all of FIELD if it has no such form. */
 struct bytes trace_bare_msgid(struct bytes field);
-/* The Message-ID, and the queue id in the first Received field; empty: there is none. Both borrow from MESSAGE, of
- * which TRACE_HEADER_MAX bytes are read. QUEUE_R may be NULL. */
-void trace_header_read(struct bytes message, struct bytes *msgid_r, struct bytes *queue_r);
-/* The first address in From, and the subject as one line of UTF-8. Both are stored in A, and are empty if MESSAGE has
- * none. SUBJECT_R may be NULL. */
-void trace_header_describe(struct bytes message, struct arena *a, struct bytes *author_r, struct bytes *subject_r);
+/* The Message-ID, or nothing. It borrows from MESSAGE, of which TRACE_HEADER_MAX bytes are read. */
+struct bytes trace_header_msgid(struct bytes message);
+
+/* Each text is empty if the message has none. */
+struct trace_header {
+	struct bytes msgid;
+	struct bytes queue;   /* the id in the first Received field */
+	struct bytes author;  /* the first address in From */
+	struct bytes subject; /* as one line of UTF-8 */
+};
+
+/* Read all of them in one pass, and store them in A. Without WANTS_SUBJECT, that stays empty. */
+struct trace_header trace_header_describe(struct bytes message, bool wants_subject, struct arena *a);
 
 #endif

@@ -31,11 +31,10 @@ static void headers_are_described(void **)
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		struct arena a = { 0 };
-		struct bytes author, subject;
+		const struct trace_header header = trace_header_describe(bytes_of(cases[i].message), true, &a);
 
-		trace_header_describe(bytes_of(cases[i].message), &a, &author, &subject);
-		assert_string_equal(arena_str(&a, author), cases[i].author);
-		assert_string_equal(arena_str(&a, subject), cases[i].subject);
+		assert_string_equal(arena_str(&a, header.author), cases[i].author);
+		assert_string_equal(arena_str(&a, header.subject), cases[i].subject);
 		arena_fini(&a);
 	}
 }

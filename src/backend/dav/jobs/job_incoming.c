@@ -146,7 +146,7 @@ bool job_apply_mail(struct job_run *r, const struct message *job, struct bytes m
 		obstacle = "it is from the user's own address";
 	if (obstacle == NULL && !receive_as_allowed(r, job, mail, &m, &status))
 		return false;
-	trace_header_read(mail, &msgid, NULL);
+	msgid = trace_header_msgid(mail);
 	if (status != NULL && r->why.what[0] != '\0')
 		log_event(LOG_INFO, "dav.imip.received", LOG_RECEIVED_MAIL(r, m, msgid), LOG_STR("status", status),
 		          LOG_STR("why", r->why.what));

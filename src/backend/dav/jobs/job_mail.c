@@ -125,7 +125,7 @@ void job_trace_mail(const struct job_run *r, struct bytes recipient, struct byte
 		                          [TRACE_WHY] = is_sent ? BYTES_NONE : trace_censor(bytes_of(r->why.what)) },
 		                .number[TRACE_SIZE] = mail.n };
 
-	trace_header_read(mail, &l.text[TRACE_MSGID], NULL);
+	l.text[TRACE_MSGID] = trace_header_msgid(mail);
 	trace_tell(&l);
 }
 

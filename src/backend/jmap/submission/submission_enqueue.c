@@ -127,13 +127,15 @@ static void log_new_submission(struct call *c, const struct new_submission *s)
 {
 	struct trace_line l = submission_trace_line(TRACE_SUBMITTED, s->object, bytes_of(c->head.user), s->message);
 	struct arena a = { 0 };
+	const struct trace_header header = trace_header_describe(s->message, trace_records_subjects(), &a);
 
 	log_event(LOG_INFO, "outbox.job.submitted", LOG_BYTES("job", l.text[TRACE_JOB]), LOG_STR("user", c->head.user),
 	          LOG_STR("client", c->head.peer), LOG_BYTES("from", trace_censor(l.text[TRACE_FROM])),
 	          LOG_U64("recipients", json_object_size(json_object_get(s->object, "deliveryStatus"))));
 	l.text[TRACE_CLIENT] = bytes_of(c->head.peer);
 	l.text[TRACE_VIA] = bytes_of(c->task.via);
-	trace_header_describe(s->message, &a, &l.text[TRACE_AUTHOR], &l.text[TRACE_SUBJECT]);
+	l.text[TRACE_AUTHOR] = header.author;
+	l.text[TRACE_SUBJECT] = header.subject;
 	trace_tell(&l);
 	arena_fini(&a);
 }

@@ -69,7 +69,7 @@ static void describe_body(struct trace_line *l, struct bytes body)
 {
 	l->number[TRACE_SIZE] = body.n;
 	if (l->text[TRACE_MSGID].n == 0)
-		trace_header_read(body, &l->text[TRACE_MSGID], NULL);
+		l->text[TRACE_MSGID] = trace_header_msgid(body);
 }
 
 static void trace_target(struct turn_tracer *t, enum trace_kind kind, const struct append_target *target)
@@ -145,7 +145,7 @@ static void describe_stored(struct turn_tracer *t, struct trace_line *l, mailbox
 		return;
 	l->number[TRACE_SIZE] = m.size;
 	if (store_view_summary(t->view, &m, &blob, &why) == STORE_OK && mime_blob_header(blob, &header, &sent))
-		trace_header_read(header, &l->text[TRACE_MSGID], NULL);
+		l->text[TRACE_MSGID] = trace_header_msgid(header);
 }
 
 /* COPY is the UID of the first copy, which the others follow; 0: there are no copies. */

@@ -23,9 +23,9 @@ static void begin_with_mailbox(struct story *s, struct bytes name)
 /* People copy an address with its brackets. "<>" is the sender of bounces. */
 static struct bytes bare_sender(struct bytes text)
 {
-	const struct bytes bare = trace_bare_msgid(text);
-
-	return bare.n > 0 ? bare : text;
+	if (text.n > 2 && text.p[0] == '<' && text.p[text.n - 1] == '>')
+		return bytes_sub(text, 1, text.n - 2);
+	return text;
 }
 
 static void begin_with_search(struct story *s, const struct args *a)

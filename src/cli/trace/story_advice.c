@@ -56,16 +56,23 @@ static bool advise_allowing(const struct trace_line *l, struct buffer *to)
 	return add_scope_option(to, l, scope);
 }
 
+/* NULL also if its recipient has accepted other mail of the same author since. */
 static const struct trace_line *newest_objection(const struct story *s)
 {
-	for (size_t i = s->event_count; i-- > 0;) {
-		const struct trace_line *l = &s->events[i].line;
+	const struct trace_line *found = NULL;
 
-		if (s->events[i].is_told && l->kind == TRACE_JUDGED &&
-		    !bytes_equal_str(l->text[TRACE_OUTCOME], "accept"))
-			return l;
+	for (const struct story_event *e = s->events; e < s->events + s->event_count; e++) {
+		const struct trace_line *l = &e->line;
+
+		if (!e->is_told || l->kind != TRACE_JUDGED)
+			continue;
+		if (!bytes_equal_str(l->text[TRACE_OUTCOME], "accept"))
+			found = l;
+		else if (found != NULL && bytes_equal(found->text[TRACE_AUTHOR], l->text[TRACE_AUTHOR]) &&
+		         bytes_equal(found->text[TRACE_TO], l->text[TRACE_TO]))
+			found = NULL;
 	}
-	return NULL;
+	return found;
 }
 
 void story_write_advice(const struct story *s, struct buffer *to)

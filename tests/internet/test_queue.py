@@ -162,6 +162,31 @@ def test_refusals_at_port_25_are_traced(site, user):
     assert unknown["to"] == "nobody-here@example.org" and unknown["why"].startswith("550 5.1.1")
 
 
+def test_refused_spam_is_found_by_its_author_and_the_advice_admits_it(site, user):
+    def send():
+        fields = {"X_Spam_Flag": "YES", "X_KLMS_AntiSpam_Status": "spam", "X_UI_Filterresults": "junk:10", "X_Forefront_Antispam_Report": "SFV:SPM"}
+        with site.smtp() as smtp:
+            smtp.sendmail("bounces@bulk.example.com", f"{user}@example.org", message(author, f"{user}@example.org", subject := new_subject(), **fields))
+        return subject
+
+    author = f"billing@{user}.example.com"
+    site.dns.set("bulk.example.com", "MX", "10 mx.example.net.")
+    with pytest.raises(smtplib.SMTPDataError):
+        send()
+    [judged] = traced(site, f"--from {user.upper()}.example.com", "message.judged", "mta.refused")["message.judged"]
+    assert (judged["outcome"], judged["reason"], judged["user"], judged["verified"]) == ("refuse", "score", user, "no") and "subject" not in judged
+    site.sh(f"roost rule allow {author} --user {user}")
+    [rule] = json.loads(site.sh(f"roost rule list --user {user} --json"))["rules"]
+    assert "(messages: 1)" in rule["no_effect"] and rule["last_client"] == judged["client"]
+    [advice] = [line for line in site.sh(f"roost trace {judged['queue']}").splitlines() if "roost rule allow" in line]
+    site.sh(advice)
+    assert site.stored(user, send())[0] == "INBOX"
+    story = traced(site, f"--from {author}", "message.delivered", "mta.sent")
+    assert "roost rule" not in site.sh(f"roost trace --from {author}")
+    assert [e["reason"] for e in story["message.judged"]] == ["score", "admitted"]
+    assert not any(e["why"].startswith("X-Spam") for e in story["mta.filtered"])
+
+
 def test_a_stopped_service_is_reported_and_no_event_is_lost(site, user):
     with site.stopped("roost-queue"):
         site.provider.received("pat@example.net", subject := site.submit(user, "pat@example.net"))

@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 
+import strangers
 from internet import PASSWORD, PUBLIC_NAME, message, new_subject
 from roost import ROOT, wait_for
 
@@ -164,10 +165,7 @@ def test_refusals_at_port_25_are_traced(site, user):
 
 def test_refused_spam_is_found_by_its_author_and_the_advice_admits_it(site, user):
     def send():
-        fields = {"X_Spam_Flag": "YES", "X_KLMS_AntiSpam_Status": "spam", "X_UI_Filterresults": "junk:10", "X_Forefront_Antispam_Report": "SFV:SPM"}
-        with site.smtp() as smtp:
-            smtp.sendmail("bounces@bulk.example.com", f"{user}@example.org", message(author, f"{user}@example.org", subject := new_subject(), **fields))
-        return subject
+        return strangers.send(site, "bounces@bulk.example.com", f"{user}@example.org", From=author, **strangers.SPAMMY)
 
     author = f"billing@{user}.example.com"
     site.dns.set("bulk.example.com", "MX", "10 mx.example.net.")

@@ -549,7 +549,7 @@ def test_who_may_use_the_console(m, page):
     page.wait_text("tbody", "eve@school.test")
     page.look("domain-administrator")
     routes = page.script("return visible('nav a').map(a => a.hash.slice(1))")
-    assert "/cluster" not in routes and "/queue" not in routes
+    assert "/cluster" not in routes and "/trace" not in routes
     for route in [*routes, "/domains/school.test", *(f"/users/eve@school.test{tab}" for tab in ("", "/storage", "/logins", "/filters", "/deleted"))]:
         page.open(route)
         page.settle()

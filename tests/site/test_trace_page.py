@@ -69,15 +69,14 @@ def test_a_refused_sender_is_found_and_allowed(site, page):
     assert page.control("Show the rules").get_attribute("hash") == "#/rules"
 
 
-def test_a_domains_administrator_blocks_and_unblocks(site, page):
+def test_a_sender_is_blocked_and_unblocked(site, page):
     accepted = {"outcome": "accept", "reason": "none", "verified": "yes", "why": "it is accepted"}
-    for user in ANN, "tom@two.example":
-        judged(site.port, "NEWS", "news@shop.example", user, **accepted)
-    page.log_in("boss@one.example", PASSWORD)
+    judged(site.port, "NEWS", "news@shop.example", ANN, **accepted)
+    page.log_in("admin", PASSWORD)
     page.click("Find a message")
     search(page, "shop.example")
     page.click("Block this sender news@shop.example")
-    assert choices(page) == [f"The user {ANN}", "The domain one.example"] and "two.example" not in page.text()
+    assert choices(page) == [f"The user {ANN}", "The domain one.example", "The site"]
     submit(page, "Block")
     assert rules(site, user=ANN) == [("block", "news@shop.example", [])]
 

@@ -38,7 +38,6 @@ layer_sources += files(
   'route_user_imports.c',
   'route_users.c',
   'route_values.c',
-  'trace_scope.c',
   'user_checks.c',
   'user_page.c',
   'user_update.c',

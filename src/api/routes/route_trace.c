@@ -1,11 +1,10 @@
-/* route_trace.c - the routes that find out what has happened to a message, or to a user's commands. A domain's
- * administrator gets only the events of that domain (trace_scope.h), and not the state of the hosts. */
+/* route_trace.c - the routes that find out what has happened to a message, or to a user's commands. The record names
+ * users only by the names that they had, and a message can cross domains, so only the cluster's administrators may
+ * search it. A recording of commands belongs to one account, so the administrators of its domain may have it too. */
 #include <string.h>
 
-#include "api_names.h"
 #include "cluster_common.h"
 #include "recording.h"
-#include "trace_scope.h"
 #include "user_checks.h"
 
 #define MAX_EVENTS 1000
@@ -54,20 +53,10 @@ static bool is_complete(const json_t *story)
 }
 
 /* The members that a trace and a recording have in common. */
-static json_t *describe_story(const struct api_call *call, const json_t *story)
+static json_t *describe_story(const json_t *story)
 {
-	json_t *result = json_pack("{s:o, s:o, s:b}", "events", newest_items(story, "events"), "hosts",
-	                           newest_items(story, "hosts"), "complete", is_complete(story));
-
-	if (call->caller.domain != NULL)
-		(void)json_object_del(result, "hosts");
-	return result;
-}
-
-/* The user may have been deleted or renamed since, and the command spells the name. */
-static const char *traced_user(struct api_call *call, const char *text)
-{
-	return call->caller.domain != NULL ? api_any_user(call, text) : text;
+	return json_pack("{s:o, s:o, s:b}", "events", newest_items(story, "events"), "hosts",
+	                 newest_items(story, "hosts"), "complete", is_complete(story));
 }
 
 static json_t *trace(struct api_call *call)
@@ -82,9 +71,7 @@ static json_t *trace(struct api_call *call)
 	story = result_or_partial(call, api_run_route(call), "hosts");
 	if (story == NULL)
 		return NULL;
-	if (call->caller.domain != NULL)
-		trace_limit_to_domain(call, story);
-	result = describe_story(call, story);
+	result = describe_story(story);
 	(void)json_object_set_new(result, "last_seen", newest_items(story, "last_seen"));
 	(void)json_object_set_new(result, "records_subjects", json_boolean(json_get_flag(story, "records_subjects")));
 	(void)json_object_set_new(result, "records_mta",
@@ -99,9 +86,11 @@ static json_t *get_recording(struct api_call *call)
 
 	if (recording == NULL)
 		return NULL;
-	result = describe_story(call, recording);
+	result = describe_story(recording);
 	(void)json_object_set(result, "until", json_object_get(recording, "until"));
 	json_decref(recording);
+	if (call->caller.domain != NULL)
+		(void)json_object_del(result, "hosts");
 	return result;
 }
 
@@ -112,15 +101,12 @@ const struct api_route trace_routes[] = {
 	{ "GET", "/trace", "traceMail", "Show what has happened to a message, a mailbox or a user's mail",
 	  .description = "The result has the newest 1,000 events, the oldest first. `complete` is false if a host did "
 	                 "not answer, or if events are missing. `user`, `from` and `subject` can be combined. "
-	                 "`records_mta` is true if the trace includes Postfix's events. A domain's administrator "
-	                 "gets only the events of its users and addresses, and no `hosts`.",
-	  .scope = "trace", .role = API_DOMAIN_ADMIN,
+	                 "`records_mta` is true if the trace includes Postfix's events.",
+	  .scope = "trace",
 	  .inputs = API_INPUTS(
 		{ .name = "id", .help = "A Message-ID, the MTA's queue id, or a delivery id.", .as = API_OPERAND },
-		{ .name = "mailbox", .help = "The name of a mailbox, such as `user/fred/Work`.", .flags = API_CLUSTER_ONLY,
-		  .as = "--mailbox" },
-		{ .name = "user", .help = "A user who has received, sent or changed mail, or whose commands were refused.",
-		  .resolve = traced_user, .as = "--user" },
+		{ .name = "mailbox", .help = "The name of a mailbox, such as `user/fred/Work`.", .as = "--mailbox" },
+		{ .name = "user", .help = "A user who has received, sent or changed mail, or whose commands were refused.", .as = "--user" },
 		{ .name = "from", .help = "An address or a domain, of the envelope sender or in `From`.", .as = "--from" },
 		{ .name = "subject", .help = "A part of the subject. Subjects are recorded only with `trace_subjects`.", .as = "--subject" }),
 	  .result = "{events:[{time:time host:string event:string text:string message_id?:string queue_id?:string "
@@ -128,7 +114,7 @@ const struct api_route trace_routes[] = {
 	            "bytes?:integer server?:string reason?:string program?:string command?:string author?:string "
 	            "subject?:string client?:string outcome?:string reason_code?:string scope?:string rule?:string "
 	            "verified?:string score?:string symbols?:string}] "
-	            "last_seen:[{mailbox:string uid:integer}] hosts?:" TRACE_HOSTS_TYPE " complete:boolean "
+	            "last_seen:[{mailbox:string uid:integer}] hosts:" TRACE_HOSTS_TYPE " complete:boolean "
 	            "records_subjects:boolean records_mta:boolean}",
 	  .command = "trace", .handle = trace },
 	{ "PUT", "/users/{user}/recording", "startRecording", "Record a user's IMAP commands for a limited time",

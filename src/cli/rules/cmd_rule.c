@@ -272,6 +272,7 @@ const struct cli_command roost_rule = {
 	               "\n"
 	               "Among the lists of senders, a user's wins over their domain's, and that over the site's. Within a "
 	               "list the most specific entry decides. An allowed sender lifts no rule on attachments or viruses.",
+	.example = "roost rule block spam.example --site",
 	.manual = "rules.md",
 };
 

@@ -31,7 +31,6 @@ static void count_judged_message(struct sender_evidence *e, const struct trace_l
 		e->verified++;
 	} else if (bytes_equal_str(l->text[TRACE_VERIFIED], "no")) {
 		e->unverified++;
-		e->last_unverified_us = l->time_us;
 		(void)snprintf(e->last_unverified_client, sizeof(e->last_unverified_client), "%.*s", BYTES_FMT(client));
 	}
 }

@@ -12,7 +12,6 @@ struct sender_evidence {
 
 	/* Messages with this author that were judged at the port. One with several recipients counts once. */
 	uint64_t verified, unverified;
-	uint64_t last_unverified_us;     /* since 1970 UTC; 0: there is none */
 	char last_unverified_client[64]; /* an IP address, or empty */
 };
 

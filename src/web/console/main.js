@@ -48,7 +48,7 @@ function pages(caller) {
 
 		{ path: "/folders", show: foldersPage, title: "Shared folders", symbol: "folder", group: "Mail" },
 		{ path: "/rules", show: rulesPage, title: "Rules", symbol: "shield", group: "Mail" },
-		{ path: "/trace", show: tracePage, title: "Find a message", symbol: "search", group: "Mail" },
+		isAdmin && { path: "/trace", show: tracePage, title: "Find a message", symbol: "search", group: "Mail" },
 		isAdmin && { path: "/queue", show: queuePage, title: "Mail queue", symbol: "mail", group: "Mail" },
 		{ path: "/restore", show: restorePage, title: "Restore", symbol: "restore", group: "Mail" },
 

@@ -14,7 +14,7 @@ const SCOPES = {
 	scripts: "Scripts", sessions: "Sessions", mail: "Deleted mail", calendars: "Calendars and contacts",
 	audit: "Audit log", trace: "Trace", cluster: "Cluster",
 };
-const CLUSTER_SCOPES = ["cluster"];
+const CLUSTER_SCOPES = ["trace", "cluster"];
 const ACCESS = [["", "No access"], ["read", "Read"], ["write", "Read and write"]];
 const LIFETIMES = [["30", "In 30 days"], ["90", "In 90 days"], ["365", "In a year"], ["", "Never"]];
 

@@ -7,9 +7,9 @@ import { time } from "../shared/format.js";
 import { notify, notifyWarning } from "../shared/notice.js";
 import { banner, card, quiet, state, table } from "../shared/widgets.js";
 import { change, link, rowButton } from "./parts.js";
+import { asSentence, OUTCOMES } from "./rules.js";
 
 const MAX_SHOWN = 50;
-const OUTCOMES = { accept: ["ok", "Accepted"], junk: ["warning", "Spam"], refuse: ["critical", "Refused"] };
 const FILTERS_REASONS = ["score", "policy", "marked"];
 const STORED = ["mail.message.delivered", "mail.message.filed"];
 
@@ -31,12 +31,12 @@ function decisionsOf(events) {
 }
 
 // The choices of whom a rule is for. Each value is the JSON of its members in the request.
-function scopeField({ user, to }, caller, needsNetwork) {
-	const domain = caller.domain ?? domainOf(user) ?? domainOf(to);
+function scopeField({ user, to }, needsNetwork) {
+	const domain = domainOf(user) ?? domainOf(to);
 	const choices = [
 		user && !needsNetwork && [{ user }, `The user ${user}`],
 		domain && [{ domain }, `The domain ${domain}`],
-		!caller.domain && [{ site: true }, "The site"],
+		[{ site: true }, "The site"],
 	];
 	return select("For", "scope", choices.filter(Boolean).map(([members, text]) => [JSON.stringify(members), text]));
 }
@@ -51,7 +51,7 @@ async function addRule(action, { value, scope, network }) {
 		notify(`Further mail from ${value} is ${action === "allow" ? "allowed" : "blocked"}.`);
 }
 
-function allow(decision, caller) {
+function allow(decision) {
 	const needsNetwork = decision.verified === "no";
 	return change({
 		title: "Allow this sender",
@@ -61,18 +61,18 @@ function allow(decision, caller) {
 			senderField(decision),
 			needsNetwork && field("Network", "network", { value: decision.client, required: true, hint: decision.client && "This message came from that address." }),
 			needsNetwork && banner("warning", "Make sure that this is the sender's own server. Anybody who sends from there can use the sender's name, and this message may be forged."),
-			scopeField(decision, caller, needsNetwork),
+			scopeField(decision, needsNetwork),
 		],
 		action: "Allow",
 		submit: values => addRule("allow", values),
 	});
 }
 
-function block(decision, caller) {
+function block(decision) {
 	return change({
 		title: "Block this sender",
 		text: "Its further mail is treated as spam.",
-		fields: [senderField(decision), scopeField(decision, caller, false)],
+		fields: [senderField(decision), scopeField(decision, false)],
 		action: "Block",
 		submit: values => addRule("block", values),
 	});
@@ -89,18 +89,16 @@ function unblock({ rule, scope, user }) {
 	});
 }
 
-function nextStep(decision, caller) {
-	const { outcome, reason_code: code, author, rule, scope } = decision;
+function nextStep(decision) {
+	const { outcome, reason_code: code, author, rule } = decision;
 
-	if (caller.domain && scope === "site" && outcome !== "accept")
-		return quiet("A rule of the site");
 	if (code === "attachment")
 		return link("/rules", "Show the rules");
 	if (code === "blocked")
 		return rule && rowButton("Remove the block", `of ${rule}`, () => unblock(decision));
 	if (FILTERS_REASONS.includes(code))
-		return author && rowButton("Allow this sender", author, () => allow(decision, caller));
-	return outcome === "accept" && author && rowButton("Block this sender", author, () => block(decision, caller));
+		return author && rowButton("Allow this sender", author, () => allow(decision));
+	return outcome === "accept" && author && rowButton("Block this sender", author, () => block(decision));
 }
 
 // Strangers choose these texts, which must not change the direction of their neighbors.
@@ -111,17 +109,17 @@ function describeMessage({ author, from, subject, to, user }) {
 function describeDecision({ outcome, reason, score, symbols }) {
 	return [
 		state(...OUTCOMES[outcome] ?? ["notice", outcome]),
-		reason && h("p", `${reason[0].toUpperCase()}${reason.slice(1)}.`),
+		reason && h("p", asSentence(reason)),
 		score && h("p", quiet(`Spam score ${score}`, symbols && `: ${symbols}`)),
 	];
 }
 
-export function decisionsCard(events, caller) {
+export function decisionsCard(events) {
 	const decisions = decisionsOf(events);
 	return decisions.length > 0 && card("Decisions", { about: decisions.length > MAX_SHOWN && `These are the newest ${MAX_SHOWN}.` }, table([
 		{ title: "Time", kind: "tight", cell: decision => time(decision.time) },
 		{ title: "Message", kind: "long", cell: describeMessage },
 		{ title: "Decision", kind: "long", cell: describeDecision },
-		{ kind: "actions", cell: decision => nextStep(decision, caller) },
+		{ kind: "actions", cell: decision => nextStep(decision) },
 	], decisions.slice(0, MAX_SHOWN)));
 }

@@ -7,12 +7,12 @@ import { count, time } from "../shared/format.js";
 import { loaded } from "../shared/load.js";
 import { rememberQuery } from "../shared/shell.js";
 import { banner, card, empty, heading, table } from "../shared/widgets.js";
-import { commas, link, qualified, withoutEmpty } from "./parts.js";
+import { commas, link, withoutEmpty } from "./parts.js";
 import { decisionsCard } from "./trace-decisions.js";
 
 const LOOKUPS = [["id", "Message-ID or queue id"], ["mailbox", "Folder"]];
 
-function gaps({ complete, hosts = [] }) {
+function gaps({ complete, hosts }) {
 	const missing = hosts.filter(host => host.state !== "answered" || host.limited);
 
 	function reasonOf(host) {
@@ -24,10 +24,9 @@ function gaps({ complete, hosts = [] }) {
 		missing.length ? missing.map(host => h("p", `${host.name}: ${reasonOf(host)}`)) : h("p", "Some events are missing, or only the newest are shown."));
 }
 
-function subjectsAreOff(caller) {
-	return banner("warning", h("strong", "Subjects are not recorded."), h("p", caller.domain
-		? "The cluster's administrator can turn that on for future mail."
-		: ["To record those of future mail, set ", h("code", "trace_subjects"), " to ", h("code", "yes"), " in the ", link("/settings", "settings"), "."]));
+function subjectsAreOff() {
+	return banner("warning", h("strong", "Subjects are not recorded."),
+		h("p", "To record those of future mail, run ", h("code", "roost config set trace_subjects yes"), " on a host."));
 }
 
 function nothingFound({ records_mta }) {
@@ -41,7 +40,7 @@ function lastSeen({ last_seen: places }) {
 }
 
 // All hosts that answered have records from this time on.
-function reach({ hosts = [] }) {
+function reach({ hosts }) {
 	const since = hosts.map(host => host.since).filter(Boolean).sort().at(-1);
 	return since && ["The records of all hosts reach back to ", time(since), "."];
 }
@@ -52,13 +51,13 @@ function followLink({ message_id, delivery_id, queue_id }) {
 }
 
 // The events of one message read best from the first; those of a search, from the last.
-function render(search, trace, caller) {
+function render(search, trace) {
 	const events = search.id ? trace.events : [...trace.events].reverse();
 	return [
 		gaps(trace),
-		search.subject && !trace.records_subjects && subjectsAreOff(caller),
+		search.subject && !trace.records_subjects && subjectsAreOff(),
 		search.id && lastSeen(trace),
-		!search.mailbox && decisionsCard(trace.events, caller),
+		!search.mailbox && decisionsCard(trace.events),
 		card(count(events.length, "event"), { about: reach(trace) }, !events.length ? nothingFound(trace) : table([
 			{ title: "Time", kind: "tight", cell: event => time(event.time) },
 			{ title: "Host", kind: "tight", cell: event => event.host },
@@ -68,19 +67,18 @@ function render(search, trace, caller) {
 	];
 }
 
-export function tracePage({ query, caller }) {
+export function tracePage({ query }) {
 	const results = h("div", { "aria-live": "polite" });
-	const lookups = LOOKUPS.filter(([by]) => by === "id" || !caller.domain);
-	const lookup = lookups.find(([by]) => query[by])?.[0];
+	const lookup = LOOKUPS.find(([by]) => query[by])?.[0];
 
 	function show(search) {
 		rememberQuery(search);
-		replace(results, loaded(() => get("/trace", search), trace => render(search, trace, caller)));
+		replace(results, loaded(() => get("/trace", search), trace => render(search, trace)));
 	}
 	function submit({ from = "", user = "", subject = "" }) {
 		if (!from && !user && !subject)
 			throw new Error("Enter a sender, a user or a subject.");
-		show(withoutEmpty({ from, user: user && qualified(user, caller), subject }));
+		show(withoutEmpty({ from, user, subject }));
 	}
 	if (lookup)
 		show({ [lookup]: query[lookup] });
@@ -91,7 +89,7 @@ export function tracePage({ query, caller }) {
 		field("User", "user", { value: query.user }),
 		field("Subject contains", "subject", { value: query.subject }),
 	];
-	const lookupFields = [select("Or look up by", "by", lookups, { value: lookup }), field("Id or name", "text", { value: query[lookup], required: true })];
+	const lookupFields = [select("Or look up by", "by", LOOKUPS, { value: lookup }), field("Id or name", "text", { value: query[lookup], required: true })];
 	return [
 		heading("Find a message", { about: "See why a message was refused or filed as spam, where it is, who moved or deleted it, and what another server answered. A search for a user also shows their refused IMAP commands." }),
 		card(null, {},

@@ -131,7 +131,7 @@ def test_a_domains_administrator_restores_only_in_that_domain(m):
     boss.refused(403, "POST", "/deleted-users/ann@one.example/restore", {"as": "ann@two.example"})
     assert boss.post("/deleted-users/ann@one.example/restore", {})["user"] == "ann@one.example"
     assert count_of(m.at("ann@one.example"), "INBOX") == "0"
-    boss.refused(403, "GET", "/trace", user="tom@two.example")
+    boss.refused(403, "GET", "/trace", user="ann@one.example")
 
 
 def test_only_the_clusters_administrator_restores_a_domains(m):

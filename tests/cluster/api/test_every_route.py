@@ -53,7 +53,7 @@ class Request:
         self.ways = {way: scopes for entry in operation["security"] for way, scopes in entry.items()}
         self.path = re.sub(r"\{(\w+)\}", lambda name: segment(names.get(name[1]) or NAMES.get(name[1], "1")), pattern)
         self.query = [f"{p['name']}={segment(str(sample(p['name'], p['schema'])))}" for p in operation["parameters"]
-                      if p.get("in") == "query" and (p["required"] or (self.id, p["name"]) == ("traceMail", "user"))]
+                      if p.get("in") == "query" and p["required"]]
         schema = operation.get("requestBody", {}).get("content", {}).get("application/json", {}).get("schema")
         self.body = schema and json.dumps(sample("", schema) or {key: NAMES[key] for key in ("password",) if key in schema["properties"]})
 

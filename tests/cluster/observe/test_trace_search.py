@@ -1,4 +1,4 @@
-"""Searches of the trace by visible sender and subject, the decisions in their results, and what a domain's administrator sees of them."""
+"""Searches of the trace by visible sender and subject, and the decisions in their results."""
 import contextlib
 import json
 
@@ -96,41 +96,6 @@ def test_mail_is_found_and_explained(site):
     wait_for(lambda: send(site, "QUIET", "a@secret.example", [TOM], "Subject: secret") or "filed as spam" in shown(site, "QUIET"), "the block applies")
     assert "the reason is blocked" in shown(site, "QUIET")
     assert "secret" not in shown(site, "QUIET", "--json") + site.member.text()
-
-
-def test_a_domains_administrator_sees_only_that_domain(site):
-    def seen(api, **query):
-        return sorted((e["event"].rpartition(".")[2], e["to"]) for e in api.get("/trace", **query)["events"])
-
-    skip_on_a_full_disk(site.m)
-    configure(site, trace_subjects="yes", log_addresses="yes")
-    for recipient, scope in (ANN, "one.example"), (TOM, "two.example"):
-        judged(site.port, "BOTH", "a@both.example", recipient, outcome="accept", reason="allowed", scope=scope, rule="both.example", subject="For both")
-    judged(site.port, "BOTH", "a@both.example", ANN, to="sales@two.example", scope="two.example", rule="both.example")
-    judged(site.port, "BOTH", "a@both.example", TOM, to="sales@one.example", scope="user", rule="both.example")
-    record(site.port, "mta.opened", queue="BOTH", client="far[192.0.2.66]", via="submission", user=ANN)
-    record(site.port, "mta.sent", queue="BOTH", to="target-of-two@far.example")
-    send(site, "BOTH", "a@both.example", [ANN, TOM], "Subject: For both")
-    own = [("delivered", ANN), ("judged", ANN), ("relayed", ANN)]
-    assert seen(site.one, id="BOTH") == seen(site.one, **{"from": "both.example"}) == own
-    assert seen(site.one, subject="both") == seen(site.one, subject="both", user=ANN) == own[:2]
-    assert seen(site.two, id="BOTH") == [(kind, TOM) for kind, _ in own]
-    assert len(seen(site.admin, id="BOTH")) == 9
-    story = site.one.get("/trace", id="BOTH")
-    assert "two" not in json.dumps(story) and "hosts" not in story
-    assert [place["mailbox"] for place in story["last_seen"]] == ["one.example!user.ann"]
-    assert [(e["reason_code"], e["reason"][:5]) for e in story["events"] if "score" in e] == [("allowed", "it is")]
-    site.one.refused(403, "GET", "/trace", user=TOM)
-    site.one.refused(403, "GET", "/trace", mailbox="user/tom@two.example")
-
-    # The subject of another administrator's mail may have a code for a login.
-    send(site, "CODE", "a@code.example", ["deputy@one.example", "boss@one.example"], "Subject: Code 123")
-    assert seen(site.one, subject="123") == [("delivered", "boss@one.example")]
-    assert "deputy" not in json.dumps(site.one.get("/trace", id="CODE"))
-
-    with open(f"{site.port}/0", "a") as f:
-        f.write(f"1700000000000000 mail.message.judged queue=FORMER to={ANN} user={ANN} via=filter outcome=accept .\n")
-    assert (seen(site.admin, id="FORMER"), seen(site.one, id="FORMER")) == ([("judged", ANN)], [])
 
 
 @pytest.mark.real_time

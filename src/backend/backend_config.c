@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "acl_inherit.h"
+#include "address_forms.h"
 #include "alloc.h"
 #include "autocreate.h"
 #include "backend_private.h"
@@ -41,6 +42,7 @@ config_check_fn *const backend_checks[] = {
 	autocreate_check,
 	quota_warnings_check_config,
 	acl_check_config,
+	recipient_delimiter_check,
 	member_check_config,
 	converter_check,
 	NULL,

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "address_forms.h"
 #include "alloc.h"
 #include "capabilities.h"
 #include "config_advice.h"
@@ -262,7 +263,7 @@ static const struct role_class frontend_class = {
 	           .probe = frontend_probe,
 	           .begin_trial = frontend_begin_trial },
 	.conditions = frontend_conditions,
-	FE_CHECKS(frontend_check_certificate_keys, check_listeners),
+	FE_CHECKS(frontend_check_certificate_keys, check_listeners, recipient_delimiter_check),
 	.open = open_role,
 	.begin = begin,
 	.succeed = succeed,

@@ -69,3 +69,37 @@ def test_each_alias_for_root_keeps_its_mail(site):
         assert not any(site.folders(operator, subject) for subject in for_domain)
     finally:
         site.sh("mv /root/aliases /etc/aliases; newaliases; roost alias delete root@example.org")
+
+
+def test_postfix_follows_the_delimiters_and_leaves_longer_names_alone(site):
+    """Postfix would cut TEAM-USER at the hyphen, and find the alias TEAM."""
+    team, member = new_subject().replace("-", ""), new_user(site)
+    user, former = f"{team}-lena", f"{team}-gone"
+    for name in user, former:
+        site.add_user(name)
+    site.sh(f"roost user delete {former}; roost alias add {team}@example.org {member} pat@example.net")
+    assert "must include +" in site.host.fails("roost config set recipient_delimiter _")
+    site.sh("postconf recipient_delimiter=+_")
+    assert "Roost accepts details only after +" in site.sh("roost setup")
+    assert "gives Postfix the delimiters +_" in site.sh("roost config set recipient_delimiter +-")
+    assert site.sh("postconf -xh recipient_delimiter") == "+_"
+    try:
+        site.sh("roost config unset postfix.recipient_delimiter")
+        assert site.sh("postconf -xh recipient_delimiter") == "+-"
+        for_team = site.deliver(f"{team}-offers@example.org")
+        for_user = [site.deliver(f"{user}{detail}@example.org") for detail in ("", "+x", "-shop")]
+        assert site.stored(member, for_team) and site.provider.received("pat@example.net", for_team)
+        for subject in for_user:
+            assert site.stored(user, subject) and not site.folders(member, subject) and not site.provider.mails(subject)
+        assert not is_accepted(site, f"{former}@example.org")
+
+        assert site.provider.received("pat@example.net", site.submit(user, "pat@example.net", f"{user}-shop@example.org")).dmarc == "pass"
+        for name in user, former:
+            with pytest.raises(smtplib.SMTPRecipientsRefused, match="not owned"):
+                site.submit(member, "pat@example.net", f"{name}@example.org")
+        site.sh(f"echo 'Subject: {(subject := new_subject())}' | su www-data -s /bin/sh -c '/usr/sbin/sendmail {member}@example.org'")
+        assert site.stored(member, subject)
+        assert "not authorized" in site.host.fails(f"su nobody -s /bin/sh -c '/usr/sbin/sendmail -f nobody-else@example.org {member}@example.org'")
+    finally:
+        site.sh("roost config unset recipient_delimiter")
+    assert site.sh("postconf -xh recipient_delimiter") == "+"

@@ -10,7 +10,7 @@ from account_sources import SourceSite, manual_keys, ssha
 from addresses import AuthClient, exchange, netstring
 from certificates import certificate
 from databases import MariaDB, PostgreSQL, quoted
-from roost import PASSWORD, free_port, wait_for
+from roost import PASSWORD, free_port, reload, wait_for
 from tools import roost, run_on
 
 REFUSED, UNAVAILABLE = "NO [AUTHENTICATIONFAILED]", "NO [UNAVAILABLE]"
@@ -107,6 +107,19 @@ def test_aliases(site):
     assert site.rcpt("any@b.example") == 550
     assert [site.messages(u) for u in ("one@b.example", "two@b.example", "away@b.example", "own@c.example")] == [5, 1, 0, 1]
     assert [t["name"] for t in json.loads(site.lookup("list@b.example", "--json"))["targets"]] == [*many, "two@b.example"]
+
+
+def test_a_name_with_a_delimiter_needs_no_account_to_keep_its_mail(site):
+    for name in "una", "una-lena":
+        add(site, f"{name}@b.example")
+    site.db.insert("alias", address="una-team@b.example", goto="una-lena-x@b.example")
+    reload(site.front, recipient_delimiter="+-")
+    try:
+        for name in "una-lena-shop", "una-team-x", "una-shop":
+            wait_for(lambda: site.deliver(f"{name}@b.example") == 250, name)
+    finally:
+        reload(site.front, recipient_delimiter=None)
+    assert [site.messages(f"{name}@b.example") for name in ("una", "una-lena")] == [1, 2]
 
 
 def test_the_mta_gets_answers_from_the_source(site):

@@ -9,6 +9,7 @@
 
 #include "group.h"
 #include "names.h"
+#include "subaddress.h"
 #include "user_name.h"
 
 const char *target_field(enum target_kind kind)
@@ -44,9 +45,9 @@ struct address address_split(struct bytes text)
 {
 	const size_t at = bytes_rfind(text, '@');
 	const struct bytes local = bytes_sub(text, 0, at);
-	const size_t plus = bytes_find(local, '+');
+	const struct bytes name = subaddress_name(text);
 
-	return (struct address){ bytes_sub(local, 0, plus), bytes_from(local, plus), bytes_from(text, at + 1) };
+	return (struct address){ name, bytes_from(local, name.n), bytes_from(text, at + 1) };
 }
 
 struct bytes address_key(const struct config *config, struct bytes text, struct arena *a)

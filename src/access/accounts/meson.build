@@ -6,6 +6,7 @@ layer_sources += files(
   'account_login.c',
   'account_rules.c',
   'address.c',
+  'address_forms.c',
   'admin_role.c',
   'alias_edit.c',
   'backend_wall.c',

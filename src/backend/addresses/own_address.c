@@ -1,11 +1,13 @@
 /* own_address.c - aliases come from the registry and from the external list ":senders". */
 #include "own_address.h"
 
+#include "address_forms.h"
 #include "blocking_call.h"
 #include "directory_find.h"
 #include "domain.h"
 #include "folder_senders.h"
 #include "lists.h"
+#include "lookup_rules.h"
 #include "mime_syntax.h"
 #include "naming.h"
 #include "registry.h"
@@ -98,7 +100,7 @@ static bool ask_directory_for_acl(struct acl_question *q, struct bytes folder, s
 	*acl_r = blocking_call_directory(q->backend, q->loop, &r, q->arena).acl;
 	if (directory_find_is_certain(q->backend, &r))
 		return r.is_found;
-	(void)fault_set(q->why, FAULT_TRANSIENT, "the rights of a shared folder cannot be looked up now");
+	(void)fault_set(q->why, FAULT_TRANSIENT, "a mailbox and its rights cannot be looked up now");
 	return fault_set_cause(q->why, CAUSE_DIRECTORY);
 }
 
@@ -179,18 +181,62 @@ static bool knows_all_aliases(void)
 	return knows;
 }
 
+struct bytes own_address_form(const struct backend *b, struct bytes address, address_has_inbox_fn *has_inbox, void *arg,
+                              struct arena *a)
+{
+	const struct subaddress_forms forms = address_forms(b->cfg, address, a);
+	struct bytes form = address;
+	struct registry_txn *t;
+
+	if (forms.count == 1 || !knows_all_aliases())
+		return address;
+	t = registry_read();
+	if (!lookup_rules_may_use_source(b->role, t))
+		form = address_registered_form(t, b->cfg, address, a);
+	registry_end(&t);
+	for (size_t i = 0; !bytes_equal(forms.at[i], form); i++) {
+		if (has_inbox(arg, forms.at[i]))
+			return forms.at[i];
+	}
+	return form;
+}
+
+static bool has_inbox_blocking(void *arg, struct bytes address)
+{
+	struct acl_question *q = arg;
+	const struct names names = names_of(q->backend->cfg, BYTES_NONE, true);
+	struct buffer user = { 0 }, folder = { 0 };
+	struct bytes inbox, acl;
+
+	names_recipient(q->backend->cfg, NULL, address, true, &user, &folder);
+	inbox = user.n > 0 ? names_inbox_in(q->arena, &names, buffer_bytes(&user)) : BYTES_NONE;
+	buffer_fini(&user);
+	buffer_fini(&folder);
+	if (inbox.n == 0 || inbox.n > NAMES_MAX)
+		return false;
+	return find_acl_blocking(q, inbox, &acl) || q->why->kind != FAULT_NONE;
+}
+
 bool own_address_is_allowed(struct backend *b, struct loop *loop, struct bytes user, const char *id,
                             struct bytes address, struct fault *why)
 {
 	struct arena a = { 0 };
 	struct acl_question q = { .backend = b, .loop = loop, .arena = &a, .why = why };
 	bool is_certain = knows_all_aliases();
-	const bool is_allowed = is_address_of_account(b, user, id, address, &a) ||
-	                        own_address_alias(b->cfg, user, address, &a) == ALIAS_OF_USER ||
-	                        is_address_of_deputy(b->cfg, id, address, &is_certain) ||
-	                        is_in_senders_list(b, user, address, &a, why) ||
-	                        own_address_is_shared(b->cfg, user, address, find_acl_blocking, &q, &a);
+	struct bytes form;
+	bool is_allowed;
 
+	why->kind = FAULT_NONE;
+	form = own_address_form(b, address, has_inbox_blocking, &q, &a);
+	if (why->kind != FAULT_NONE) {
+		arena_fini(&a);
+		return false;
+	}
+	is_allowed = is_address_of_account(b, user, id, form, &a) ||
+	             own_address_alias(b->cfg, user, form, &a) == ALIAS_OF_USER ||
+	             is_address_of_deputy(b->cfg, id, form, &is_certain) ||
+	             is_in_senders_list(b, user, address, &a, why) ||
+	             own_address_is_shared(b->cfg, user, form, find_acl_blocking, &q, &a);
 	arena_fini(&a);
 	if (!is_allowed && naming_disagrees(b->cfg, NULL))
 		return fault_set(why, FAULT_TRANSIENT, NAMING_DEFERRAL_TEXT);

@@ -15,6 +15,12 @@ typedef bool folder_acl_fn(void *arg, struct bytes folder, struct bytes *acl_r);
 /* Whether ADDRESS is an alias of a shared folder for which USER may send (folder_senders.h). It allocates in A. */
 bool own_address_is_shared(const struct config *config, struct bytes user, struct bytes address, folder_acl_fn *find,
                            void *arg, struct arena *a);
+/* Whether some server may have the mailbox of the user with ADDRESS. */
+typedef bool address_has_inbox_fn(void *arg, struct bytes address);
+/* ADDRESS, in A, with '+' before its detail (address_forms.h). HAS_INBOX is asked for the longer names, because users
+ * of Cyrus need no account. If a name might exist that this server cannot know, the result is ADDRESS itself. */
+struct bytes own_address_form(const struct backend *b, struct bytes address, address_has_inbox_fn *has_inbox, void *arg,
+                              struct arena *a);
 
 /* account_main_address() for a USER of this server. */
 struct bytes own_address_main(const struct backend *b, struct registry_txn *t, struct bytes user, struct arena *a);

@@ -17,6 +17,7 @@
 #include "server_entries.h"
 #include "sieve_records.h"
 #include "spam.h"
+#include "subaddress.h"
 #include "suspect.h"
 #include "user_rules.h"
 #include "version.h"
@@ -235,6 +236,10 @@ static void complete_input(struct filter *f)
 	f->input.host = &backend_host;
 	f->input.arg = f;
 	f->input.address = address_of_user(f);
+	f->input.delimiters = bytes_of(config_string(f->backend->cfg, "recipient_delimiter"));
+	/* The frontend has found the name. The target of a folder has the folder's name in place of the detail. */
+	if (folder_of_user(f->user).n == 0)
+		f->input.recipient_name = subaddress_name_before_detail_of(f->input.recipient, f->target);
 	f->input.recipient_fields = BYTES_LIT(RECIPIENT_FIELDS);
 	/* sieve_after would not have seen a message that the user's script had filed. */
 	f->input.last_may_not_discard = f->failures[SCRIPT_OWN] != NULL;

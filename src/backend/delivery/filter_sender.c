@@ -41,6 +41,12 @@ static struct bytes inbox_of_address(struct filter *f, struct bytes address, boo
 	return name;
 }
 
+static bool may_have_inbox_at(void *filter, struct bytes address)
+{
+	return filter_may_exist(filter, inbox_of_address(filter, address, false)) ||
+	       filter_may_exist(filter, inbox_of_address(filter, address, true));
+}
+
 static bool is_listed_sender(struct filter *f, struct bytes address)
 {
 	f->wants_pool = f->wants_pool || !f->may_block;
@@ -51,13 +57,13 @@ bool filter_forbids_sender(void *filter, struct bytes address)
 {
 	struct filter *f = filter;
 	const struct bytes policy = bytes_of(config_string(f->backend->cfg, "sieve_senders"));
-	const struct bytes plain = unquoted_address(&f->scratch, address);
-	struct bytes exact, lower;
+	struct bytes plain, exact, lower;
 	enum alias_owner alias;
 
 	if (bytes_equal_str(policy, "any") || bytes_equal_nocase(address, f->input.address) ||
 	    bytes_equal_nocase(address, f->input.recipient))
 		return false;
+	plain = own_address_form(f->backend, unquoted_address(&f->scratch, address), may_have_inbox_at, f, &f->scratch);
 	exact = inbox_of_address(f, plain, false);
 	lower = inbox_of_address(f, plain, true);
 	alias = own_address_alias(f->backend->cfg, f->user, plain, &f->scratch);

@@ -81,6 +81,8 @@
 	  "Seconds after which a user's login is noted again, for `roost user list`; 0: logins are not noted" },
 	{ "postuser", "BFT", CONFIG_STRING, "", 0, 0, NULL, KEY_RELOAD | KEY_HASH_SIGNS | KEY_FINDS_USERS,
 	  "Mail to postuser+folder is stored in the shared folder, if anyone may post there; empty: mail to +folder does" },
+	{ "recipient_delimiter", "BFT", CONFIG_STRING, "+", 0, 0, NULL, KEY_RELOAD | KEY_ACROSS_ROLES | KEY_FINDS_USERS,
+	  "Characters that begin the [detail](addresses.md#details) of an address: `+`, and any of `-_.~`. A site's Postfix gets the same" },
 	{ "lmtp_downcase_rcpt", "BF", CONFIG_SWITCH, "yes", 0, 0, NULL, KEY_RELOAD | KEY_FINDS_USERS,
 	  "Look for recipients that are not found as written in lower case, up to a +" },
 	{ "lmtp_fuzzy_mailbox_match", "BFT", CONFIG_SWITCH, "no", 0, 0, NULL, KEY_RELOAD,

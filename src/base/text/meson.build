@@ -8,6 +8,7 @@ layer_sources += files(
   'json_values.c',
   'percent.c',
   'quantity.c',
+  'subaddress.c',
   'terminal.c',
   'typed_table.c',
   'typed_text.c',

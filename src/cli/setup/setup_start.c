@@ -199,6 +199,17 @@ static void compare_size_limits(struct setup *s, const struct config *frontend)
 		             text, own);
 }
 
+static void compare_delimiters(struct setup *s, const struct config *frontend)
+{
+	const char *text = setup_run(s, SETUP_ARGS("postconf", "-xh", "recipient_delimiter"), NULL, NULL);
+	const char *own = config_string(frontend, "recipient_delimiter");
+
+	if (text != NULL && text[strspn(text, own)] != '\0')
+		(void)printf("warning: Postfix has recipient_delimiter = %s, but Roost accepts details only after %s. "
+		             "`roost config set recipient_delimiter` sets both.\n",
+		             text, own);
+}
+
 /* A maintenance has stopped it. It cannot get the ports from a frontend that runs. */
 static bool restore_frontend_socket(struct setup *s, struct fault *why)
 {
@@ -240,6 +251,7 @@ static bool start_host_units(struct setup *s, const struct host_start *h, struct
 	    !setup_postfix_apply(s, h->postfix, why))
 		return false;
 	compare_size_limits(s, h->daemons[h->count - 1].config);
+	compare_delimiters(s, h->daemons[h->count - 1].config);
 	return !h->replaces_opendkim || retire_opendkim(s, why);
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "account_address.h"
+#include "address_forms.h"
 #include "arena_grow.h"
 #include "domain.h"
 #include "record_labels.h"
@@ -95,6 +96,7 @@ static bool follow_found_alias(void *arg, struct bytes name, struct bytes record
 
 static void find_addressees(struct user_scan *s, const struct config *config, struct bytes text)
 {
+	const struct bytes form = address_registered_form(s->t, config, text, s->arena);
 	const struct bytes key = address_key(config, text, s->arena);
 	const struct address parts = address_split(key);
 	struct address_targets *targets = arena_zalloc(s->arena, sizeof(*targets));
@@ -103,10 +105,10 @@ static void find_addressees(struct user_scan *s, const struct config *config, st
 	targets->arena = s->arena;
 	if (parts.local.n == 0 || key.n > ADDRESS_MAX_LENGTH || !utf8_is_printable(text))
 		return;
-	if (parts.domain.n > 0 && address_account(s->t, config, text, &user))
+	if (parts.domain.n > 0 && address_account(s->t, config, form, &user))
 		address_targets_add(targets, (struct address_target){ TARGET_ACCOUNT, user.id, user.name });
 	else if (is_in_wanted_domain(s, key))
-		(void)account_alias_targets(s->t, config, key, targets);
+		(void)account_alias_targets(s->t, config, form, targets);
 	note_addressees(s, targets);
 	registry_list_raw(s->t, ALIAS_RECORDS,
 	                  parts.domain.n > 0 ? key : bytes_of(arena_printf(s->arena, "%.*s@", BYTES_FMT(key))),

@@ -2,6 +2,7 @@
 #include "lmtp_turn.h"
 
 #include "fair_queue.h"
+#include "subaddress.h"
 
 #define MAX_NAMED_LOCAL_PART 64
 
@@ -12,8 +13,7 @@
 void lmtp_turn_name(struct bytes address, char name_r[LMTP_TURN_NAME_SIZE])
 {
 	const size_t at = bytes_rfind(address, '@');
-	const struct bytes local = bytes_sub(address, 0, at);
-	const struct bytes user = bytes_sub(bytes_sub(local, 0, bytes_find(local, '+')), 0, MAX_NAMED_LOCAL_PART);
+	const struct bytes user = bytes_sub(subaddress_name(address), 0, MAX_NAMED_LOCAL_PART);
 	const struct bytes domain = bytes_sub(bytes_from(address, at), 0, LMTP_TURN_NAME_SIZE - user.n - 2);
 
 	name_r[0] = '\t';

@@ -1,6 +1,7 @@
 /* fe_address.c - a lookup that has to wait for LDAP or SQL starts from the beginning when the answer has arrived. */
 #include "fe_address.h"
 
+#include "address_forms.h"
 #include "alias_edit.h"
 #include "lookup_rules.h"
 #include "naming.h"
@@ -110,6 +111,86 @@ static void add_mailbox_of(struct fe_lookup *l, struct bytes address)
 	buffer_fini(&folder);
 }
 
+static enum locations_result place_of_address(struct fe_lookup *l, struct bytes address)
+{
+	struct fe_recipient r = { 0 };
+	const enum locations_result place = fe_lmtp_route(l->fe, address, &r);
+
+	fe_recipient_fini(&r);
+	return place;
+}
+
+static enum source_question question_of_lookup(const struct fe_lookup *l)
+{
+	return l->is_delivery ? SOURCE_RECIPIENT : SOURCE_ADDRESS;
+}
+
+/* Whether a mailbox, LDAP or SQL has the name of ADDRESS. A disabled entry counts. */
+static enum fe_address_result find_unregistered_name(struct fe_lookup *l, struct bytes address)
+{
+	const struct bytes key = address_key(l->fe->config, address, &l->arena);
+	const enum locations_result place = place_of_address(l, address);
+	struct source_answer answer;
+	enum source_result found;
+
+	if (place == LOCATIONS_UNKNOWN)
+		return fe_address_defer(l, "that mailbox is not known now, try again later");
+	if (place != LOCATIONS_NONE)
+		return FE_ADDRESS_FOUND;
+	found = sources_ask(&l->asker, question_of_lookup(l), key, &answer, &l->why);
+	return found == SOURCE_REFUSED ? FE_ADDRESS_FOUND : result_of_source(l, found);
+}
+
+static enum fe_address_result find_name_of_form(struct fe_lookup *l, struct registry_txn *t, struct bytes form)
+{
+	enum fe_address_result result = FE_ADDRESS_UNKNOWN;
+	struct bytes spellings[ADDRESS_MAX_SPELLINGS];
+	size_t count;
+
+	if (address_name_is_taken(t, l->fe->config, form))
+		return FE_ADDRESS_FOUND;
+	count = address_spellings(t, l->fe->config, form, &l->arena, spellings);
+	for (size_t i = 0; i < count && result == FE_ADDRESS_UNKNOWN; i++)
+		result = find_unregistered_name(l, spellings[i]);
+	return result;
+}
+
+/* Set *FORM_R to the form of ADDRESS with the longest name that exists, or else to ADDRESS. */
+static enum fe_address_result find_form(struct fe_lookup *l, struct registry_txn *t, struct bytes address,
+                                        struct bytes *form_r)
+{
+	const struct subaddress_forms forms = address_forms(l->fe->config, address, &l->arena);
+
+	*form_r = address;
+	if (forms.count == 1)
+		return FE_ADDRESS_FOUND;
+	for (size_t i = 0; i < forms.count; i++) {
+		const enum fe_address_result result = find_name_of_form(l, t, forms.at[i]);
+
+		if (result == FE_ADDRESS_FOUND)
+			*form_r = forms.at[i];
+		if (result != FE_ADDRESS_UNKNOWN)
+			return result;
+	}
+	return FE_ADDRESS_FOUND;
+}
+
+/* A shorter name gets the mail only if the longer ones are as certainly unknown as an address that is refused. */
+static enum fe_address_result find_certain_form(struct fe_lookup *l, struct registry_txn *t, struct bytes address,
+                                                struct bytes *form_r)
+{
+	enum fe_address_result result = find_form(l, t, address, form_r);
+
+	if (result != FE_ADDRESS_FOUND || bytes_equal(*form_r, address))
+		return result;
+	result = unknown_if_certain(l, t);
+	if (result == FE_ADDRESS_UNKNOWN)
+		result = unknown_if_agreed(l, t, LOOKUP_OF_USERS);
+	if (result == FE_ADDRESS_UNKNOWN)
+		result = fe_lookup_confirm_unknown(l);
+	return result == FE_ADDRESS_UNKNOWN ? FE_ADDRESS_FOUND : result;
+}
+
 static enum fe_address_result resolve_address(struct fe_lookup *l, struct registry_txn *t, struct bytes address,
                                               unsigned depth);
 
@@ -119,11 +200,14 @@ static enum fe_address_result follow_source_target(struct fe_lookup *l, struct r
 {
 	const struct bytes domain = address_split(bytes_of(target)).domain;
 	enum fe_address_result result = FE_ADDRESS_FOUND;
+	struct bytes form;
 
 	if (domain.n > 0 && !bytes_equal_nocase(domain, address_split(key).domain))
 		result = find_ours(l, t, bytes_of(target));
 	if (result == FE_ADDRESS_FOUND)
-		result = resolve_address(l, t, bytes_of(target), depth + 1);
+		result = find_certain_form(l, t, bytes_of(target), &form);
+	if (result == FE_ADDRESS_FOUND)
+		result = resolve_address(l, t, form, depth + 1);
 	else if (result == FE_ADDRESS_UNKNOWN && !alias_check_forward(bytes_of(target), NULL))
 		return fe_address_defer(l, "the user database has an invalid target for this address");
 	else if (result == FE_ADDRESS_UNKNOWN)
@@ -136,8 +220,7 @@ static enum fe_address_result ask_source(struct fe_lookup *l, struct registry_tx
                                          bool *is_refused_r)
 {
 	struct source_answer answer;
-	const enum source_result found = sources_ask(&l->asker, l->is_delivery ? SOURCE_RECIPIENT : SOURCE_ADDRESS, key,
-	                                             &answer, &l->why);
+	const enum source_result found = sources_ask(&l->asker, question_of_lookup(l), key, &answer, &l->why);
 	enum fe_address_result result = result_of_source(l, found);
 
 	*is_refused_r = found == SOURCE_REFUSED;
@@ -245,15 +328,6 @@ static enum fe_address_result resolve_without_alias(struct fe_lookup *l, struct 
 	                                                               : find_catch_all(l, t, key, depth);
 }
 
-static enum locations_result place_of_address(struct fe_lookup *l, struct bytes address)
-{
-	struct fe_recipient r = { 0 };
-	const enum locations_result place = fe_lmtp_route(l->fe, address, &r);
-
-	fe_recipient_fini(&r);
-	return place;
-}
-
 /* False: it was visited before. The addresses of shared folders differ only in their details. */
 static bool visit_address(struct fe_lookup *l, struct bytes key, struct bytes address)
 {
@@ -353,7 +427,11 @@ enum fe_address_result fe_address_resolve(struct fe_lookup *l, struct bytes addr
 	fe_lookup_forget(l);
 	l->address = unmarked_address(l, address);
 	t = registry_read();
-	result = resolve_address(l, t, l->address, 1);
+	result = find_certain_form(l, t, l->address, &l->form);
+	if (result == FE_ADDRESS_FOUND)
+		result = resolve_address(l, t, l->form, 1);
+	if (!bytes_equal(l->form, l->address))
+		l->is_direct = false; /* backends know only '+' */
 	if (result == FE_ADDRESS_UNKNOWN)
 		result = unknown_if_agreed(l, t, LOOKUP_BEFORE_REFUSAL);
 	if (result != FE_ADDRESS_WAITS && registry_has_failed(t, NULL))
@@ -362,6 +440,15 @@ enum fe_address_result fe_address_resolve(struct fe_lookup *l, struct bytes addr
 	if (result == FE_ADDRESS_FOUND && l->lacks_inbox)
 		return await_promised_inboxes(l);
 	return result == FE_ADDRESS_UNKNOWN ? fe_lookup_confirm_unknown(l) : result;
+}
+
+enum fe_address_result fe_address_find_form(struct fe_lookup *l)
+{
+	struct registry_txn *t = registry_read();
+	const enum fe_address_result result = find_form(l, t, l->address, &l->form);
+
+	registry_end(&t);
+	return result;
 }
 
 enum fe_address_result fe_address_domain(struct fe_lookup *l, struct bytes domain)

@@ -24,6 +24,7 @@ struct fe_lookup {
 	struct source_asker asker;
 
 	struct bytes address;           /* without ADDRESS_LOCAL_ONLY */
+	struct bytes form;              /* ADDRESS with '+' before its detail (address_forms.h) */
 	struct address_targets targets; /* an account's `value` may be its name */
 	bool is_catch_all;              /* the targets get the mail, but the address is not theirs */
 	bool is_passed_to_postmaster;   /* the address is an undefined abuse@ or root@ */
@@ -49,6 +50,8 @@ typedef void fe_recipient_fn(void *arg, const struct fe_recipient *r);
 enum fe_address_result fe_address_route(struct fe_lookup *l, struct bytes address, fe_recipient_fn *add, void *arg);
 /* Set the targets, whose mailboxes need not be ready. Unless IS_DELIVERY, a postmaster may have none. */
 enum fe_address_result fe_address_resolve(struct fe_lookup *l, struct bytes address);
+/* Set only FORM, for the ADDRESS of L. The result is not FE_ADDRESS_UNKNOWN. */
+enum fe_address_result fe_address_find_form(struct fe_lookup *l);
 /* Whether DOMAIN is the default domain, has a record, or is in LDAP or SQL. */
 enum fe_address_result fe_address_domain(struct fe_lookup *l, struct bytes domain);
 /* Whether ADDRESS is in such a domain, or a record names it with its domain. Otherwise it may be anybody's on the

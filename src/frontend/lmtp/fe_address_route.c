@@ -8,7 +8,7 @@
 #include "log.h"
 #include "trace.h"
 
-/* The address under which a backend finds TARGET. FROM is the one that the sender has used. */
+/* The address under which a backend finds TARGET. FROM is the form of the one that the sender has used. */
 static struct bytes address_of_target(struct fe_lookup *l, const struct address_target *target, struct bytes from)
 {
 	const struct config *config = l->fe->config;
@@ -78,7 +78,7 @@ static bool route_target(struct fe_lookup *l, const struct address_target *targe
 	struct fe_recipient r = { 0 };
 	const char *obstacle;
 
-	r.address = bytes_to_str(l->is_direct ? l->address : address_of_target(l, target, l->address));
+	r.address = bytes_to_str(l->is_direct ? l->address : address_of_target(l, target, l->form));
 	if (!l->is_direct)
 		r.alias = bytes_to_str(l->address);
 	if (target->kind == TARGET_ACCOUNT && strcmp(target->value, target->user) != 0) {

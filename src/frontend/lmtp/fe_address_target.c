@@ -261,5 +261,7 @@ enum fe_address_result fe_target_resolve(struct fe_lookup *l, struct bytes addre
 		result = fe_address_defer(l, "the MTA has to look this address up in the socketmap \"aliases\"");
 	l->address = target.alias;
 	l->is_direct = false;
+	if (result == FE_ADDRESS_FOUND)
+		return fe_address_find_form(l);
 	return result == FE_ADDRESS_UNKNOWN ? fe_lookup_confirm_unknown(l) : result;
 }

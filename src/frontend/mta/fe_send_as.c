@@ -16,7 +16,7 @@ static bool find_resolved_owner(struct fe_lookup *l, struct registry_txn *t, str
 {
 	if (l->has_owner)
 		return account_by_name(t, l->fe->config, bytes_of(l->targets.at[0].user), owner_r);
-	return l->targets.count == 1 && account_at_address(t, l->fe->config, l->address, a, owner_r);
+	return l->targets.count == 1 && account_at_address(t, l->fe->config, l->form, a, owner_r);
 }
 
 enum fe_address_result fe_send_as_add_deputies(struct fe_lookup *l, struct address_targets *senders)

@@ -8,6 +8,7 @@
 #include "names_escape.h"
 #include "names_fuzzy.h"
 #include "names_private.h"
+#include "subaddress.h"
 #include "user_name.h"
 
 #define DELETED "DELETED." /* as in names_deleted.c */
@@ -370,7 +371,7 @@ void names_recipient(const struct config *config, const struct names_source *sou
 {
 	struct names n = names_of(config, BYTES_NONE, true);
 	const char *post = config_string(config, "postuser");
-	size_t at = bytes_rfind(address, '@'), plus = bytes_find(bytes_sub(address, 0, at), '+');
+	size_t at = bytes_rfind(address, '@'), plus = subaddress_name(address).n;
 	bool is_shared = plus < at && bytes_equal_str(bytes_sub(address, 0, plus), post == NULL ? "" : post);
 	struct bytes detail = bytes_sub(address, plus + 1, at > plus ? at - plus - 1 : 0);
 	struct buffer whole = { 0 }, mutf7 = { 0 }, escaped = { 0 };

@@ -90,6 +90,8 @@ struct sieve_options {
 struct sieve_input {
 	struct bytes message;           /* lines end with CRLF */
 	struct bytes sender, recipient; /* of the envelope, without brackets */
+	struct bytes recipient_name;    /* the start of RECIPIENT, before its detail; empty: it is not known */
+	struct bytes delimiters;        /* those that begin a detail besides '+' (subaddress.h) */
 	struct bytes recipient_fields;  /* names of header fields that stand for the recipient; separated by spaces */
 	struct bytes address;           /* the user's own, with a domain */
 	struct bytes unique;            /* "left@right", which no other run has: for Message-IDs */

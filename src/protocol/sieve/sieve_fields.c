@@ -2,14 +2,17 @@
  * 5703). */
 #include "sieve_run_private.h"
 
+#include "subaddress.h"
+
 /* As sieve_match_offer(), for the values in F. */
 typedef bool offer_fn(struct sieve_match *m, struct sieve_field *f);
 
-static bool offer_address(struct sieve_match *m, struct bytes address, bool needs_domain)
+/* NAME is the :user of ADDRESS, or is empty if that is not known. */
+static bool offer_address(struct sieve_match *m, struct bytes address, struct bytes name, bool needs_domain)
 {
+	const struct sieve_input *in = m->run->in;
 	const struct sieve_node *n = m->node;
 	struct bytes local;
-	size_t plus;
 
 	if ((n->tags & TAGS_ADDRESS_PART & ~TAG(ALL)) == 0)
 		return sieve_match_offer(m, address);
@@ -20,10 +23,11 @@ static bool offer_address(struct sieve_match *m, struct bytes address, bool need
 		return false;
 	if (HAS_TAG(n, DOMAIN))
 		return sieve_match_offer(m, bytes_from(address, local.n + 1));
-	plus = bytes_find(local, '+');
+	if (name.n == 0)
+		name = subaddress_guess_name(address, in->delimiters, subaddress_name(in->address));
 	if (HAS_TAG(n, DETAIL))
-		return plus < local.n && sieve_match_offer(m, bytes_from(local, plus + 1));
-	return sieve_match_offer(m, HAS_TAG(n, USER) ? bytes_sub(local, 0, plus) : local);
+		return name.n < local.n && sieve_match_offer(m, bytes_from(local, name.n + 1));
+	return sieve_match_offer(m, HAS_TAG(n, USER) ? name : local);
 }
 
 static bool offer_addresses(struct sieve_match *m, struct sieve_field *f)
@@ -31,7 +35,7 @@ static bool offer_addresses(struct sieve_match *m, struct sieve_field *f)
 	struct sieve_list all = sieve_field_addresses(m->run, f);
 
 	for (size_t i = 0; i < all.count; i++) {
-		if (offer_address(m, all.at[i], true))
+		if (offer_address(m, all.at[i], BYTES_NONE, true))
 			return true;
 	}
 	return false;
@@ -167,7 +171,7 @@ static bool run_envelope(struct sieve_state *r, const struct sieve_node *n)
 		if (bytes_equal_nocase_str(parts.at[i], "auth"))
 			continue;
 		if (address.n > 0)
-			offer_address(&m, address, false);
+			offer_address(&m, address, is_recipient ? r->in->recipient_name : BYTES_NONE, false);
 		else if (!HAS_TAG(n, COUNT))
 			sieve_match_offer(&m, address);
 	}

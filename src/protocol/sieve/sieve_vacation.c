@@ -1,5 +1,6 @@
 /* sieve_vacation.c - vacation (RFC 5230, RFC 6131): who is answered, and with what. */
 #include "sieve_run_private.h"
+#include "subaddress.h"
 #include "utf8.h"
 
 #define VACATION_DEFAULT_DAYS 7
@@ -39,26 +40,19 @@ static bool forbids_reply(struct sieve_state *r, const struct sieve_field *f)
 	        bytes_equal_nocase_str(first_token(r, f), "all"));
 }
 
-/* The local part without its detail. */
-static struct bytes user_of(struct bytes address)
-{
-	struct bytes local = bytes_sub(address, 0, bytes_rfind(address, '@'));
-
-	return bytes_sub(local, 0, bytes_find(local, '+'));
-}
-
 static bool is_robot(struct bytes address)
 {
-	struct bytes user = user_of(address);
+	struct bytes user = subaddress_name(address);
 
 	return words_have(BYTES_LIT("mailer-daemon listserv majordomo noreply no-reply"), user) ||
 	       bytes_starts_nocase(user, BYTES_LIT("owner-")) ||
 	       words_have(BYTES_LIT("-request -bounces"), bytes_from(user, bytes_rfind(user, '-')));
 }
 
+/* Only '+' counts here, because anna-lena may be another user than anna. A reply is sent from the matching address. */
 static bool is_same_user(struct sieve_state *r, struct bytes a, struct bytes b)
 {
-	return sieve_spend(r, 4 + (a.n + b.n) / 8) && bytes_equal_nocase(user_of(a), user_of(b)) &&
+	return sieve_spend(r, 4 + (a.n + b.n) / 8) && bytes_equal_nocase(subaddress_name(a), subaddress_name(b)) &&
 	       bytes_equal_nocase(bytes_from(a, bytes_rfind(a, '@')), bytes_from(b, bytes_rfind(b, '@')));
 }
 

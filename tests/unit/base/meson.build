@@ -13,6 +13,7 @@ unit_tests = {
   'process': ['base'],
   'resources': ['base'],
   'services': ['base'],
+  'subaddress': ['base'],
   'suspect': ['base'],
   'thread': ['base'],
   'typed_files': ['base'],

@@ -3,7 +3,7 @@
 #include "job_pass.h"
 
 #include "account_history.h"
-#include "address.h"
+#include "address_forms.h"
 #include "imip.h"
 #include "own_address.h"
 #include "registry.h"
@@ -52,11 +52,14 @@ static const char *add_alias_recipients(struct job_lookup *l, struct registry_tx
 	return l->count > 0 ? NULL : ITIP_BAD_USER;
 }
 
-/* Only frontends query LDAP and SQL. The sender's own account shows whether the site has such a source. */
+/* Only frontends query LDAP and SQL, and so only they know where a detail without '+' begins. The sender's own account
+ * shows whether the site has such a source. */
 static bool may_be_known_elsewhere(const struct job_lookup *l, struct registry_txn *t, struct bytes key)
 {
 	struct account sender;
 
+	if (!bytes_equal(address_registered_form(t, l->config, key, &l->run->arena), key))
+		return true;
 	return alias_find_catch_all(t, key).n > 0 || bytes_equal_str(address_split(key).local, "postmaster") ||
 	       (history_holder(t, l->config, l->run->pass->root, &sender) && source_account_is_bound(&sender));
 }

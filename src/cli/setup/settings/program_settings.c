@@ -37,6 +37,15 @@ uint64_t program_settings_max_message(struct setup *s, const char *host)
 	return size;
 }
 
+const char *program_settings_delimiters(struct setup *s, const char *host)
+{
+	const struct site_setting *x = program_setting(s, host, "recipient_delimiter");
+
+	if (x == NULL || strcmp(x->value, SETTING_DEFAULT) == 0)
+		return "+";
+	return setting_read_value(s, x->key, x->value);
+}
+
 uint64_t program_settings_max_attachments(struct setup *s, const char *host)
 {
 	return program_settings_max_message(s, host) * ATTACHMENT_PERCENT / 100;
@@ -50,6 +59,15 @@ static void append_to_template(struct setup *s, struct setup_folder *f, const ch
 	}
 }
 
+/* postdrop compares an account's name with its sender address up to the first delimiter. With '-', it would refuse the
+ * mail of www-data, and let the account anna send as anna-lena. */
+static void add_postfix_delimiters(struct buffer *lines, const char *delimiters)
+{
+	if (strcmp(delimiters, "+") != 0)
+		buffer_addf(lines, "recipient_delimiter ?= ${{$process_name} == {postdrop} ? {+} : {%s}}\n",
+		            delimiters);
+}
+
 /* Postfix's local delivery fails if its limit for a mailbox is below that for a message. */
 static bool add_postfix_lines(struct setup *s, struct setup_folder *f, const char *host, struct fault *why)
 {
@@ -59,6 +77,7 @@ static bool add_postfix_lines(struct setup *s, struct setup_folder *f, const cha
 	if (program_setting(s, host, "maxmessagesize") != NULL)
 		buffer_addf(&lines, "message_size_limit ?= %" PRIu64 "\nmailbox_size_limit ?= 0\n",
 		            program_settings_max_message(s, host));
+	add_postfix_delimiters(&lines, program_settings_delimiters(s, host));
 	for (const struct site_setting *x = s->settings->first; x != NULL; x = x->next) {
 		if (setting_kind_of(x->key) == SETTING_OF_POSTFIX && program_setting(s, host, x->key) == x)
 			buffer_addf(&lines, "%s := %s\n", x->key + strlen(POSTFIX_KEY_PREFIX), x->value);

@@ -275,6 +275,17 @@ static bool put_lower_postfix_limit(struct setup *s, uint64_t size, struct site_
 	return true;
 }
 
+static void warn_of_other_delimiters(struct setup *s)
+{
+	const char *postfix = site_settings_value(s, POSTFIX_DELIMITER_KEY);
+	const char *own = program_settings_delimiters(s, s->frontends.at[0]);
+
+	if (postfix != NULL && strcmp(postfix, own) != 0)
+		(void)printf("warning: " POSTFIX_DELIMITER_KEY " gives Postfix the delimiters %s, but Roost has %s. "
+		             "Unset it, and set recipient_delimiter, which is for both.\n",
+		             postfix, own);
+}
+
 bool settings_request_put(struct setup *s, const struct settings_request *r, struct site_settings **first_r,
                           struct fault *why)
 {
@@ -289,6 +300,8 @@ bool settings_request_put(struct setup *s, const struct settings_request *r, str
 			return false;
 	}
 	site_files_forget_unnamed(s);
+	if (request_has_key(r, "recipient_delimiter") || request_has_key(r, POSTFIX_DELIMITER_KEY))
+		warn_of_other_delimiters(s);
 	if (!request_has_key(r, "maxmessagesize"))
 		return true;
 	if (!remove_other_size_limits(s, r, why))
@@ -341,6 +354,8 @@ static bool concerns_edit(struct setup *s, const struct settings_request *r, con
 		return false;
 	if (request_has_key(r, edit->key) || is_named_by_request(s, r, edit->key))
 		return true;
+	if (request_has_key(r, "recipient_delimiter") && strcmp(edit->key, POSTFIX_DELIMITER_KEY) == 0)
+		return strcmp(edit->value, program_settings_delimiters(s, edit->scope.host)) != 0;
 	return request_has_key(r, "maxmessagesize") && limits_message_size(s, edit);
 }
 

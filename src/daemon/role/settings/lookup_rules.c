@@ -256,3 +256,27 @@ void lookup_rules_report(const struct role *r, json_t *settings)
 		                                    jmap_string(bytes_of(c.key))));
 	registry_end(&c.txn);
 }
+
+struct source_search {
+	struct roster *roster;
+	bool is_found;
+};
+
+/* A frontend up to 0.5.0 does not publish whether it has a source. */
+static bool note_frontend_with_source(void *arg, struct bytes name, const json_t *record)
+{
+	struct source_search *s = arg;
+
+	if (json_object_get(record, LOOKUP_FIELD) != NULL && !json_get_flag(record, SOURCE_IN_USE_FIELD))
+		return true;
+	s->is_found = roster_frontend_may_return(s->roster, bytes_from(name, 1), LOOKUP_ABSENCE_MS);
+	return !s->is_found;
+}
+
+bool lookup_rules_may_use_source(const struct role *r, struct registry_txn *t)
+{
+	struct source_search s = { .roster = r->roster };
+
+	registry_list(t, NAMING_RECORDS, BYTES_LIT("/"), BYTES_NONE, note_frontend_with_source, &s);
+	return s.is_found;
+}

@@ -26,4 +26,7 @@ bool lookup_rules_differ(const struct role *r, struct registry_txn *t, enum look
 /* If so, add "defers" to the object SETTINGS, with the first such "frontend" and "key". */
 void lookup_rules_report(const struct role *r, json_t *settings);
 
+/* For a backend R: whether a frontend that runs, or did so recently, may find addresses in LDAP or SQL. */
+bool lookup_rules_may_use_source(const struct role *r, struct registry_txn *t);
+
 #endif

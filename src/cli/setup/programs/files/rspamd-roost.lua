@@ -14,7 +14,7 @@ local MAX_DOMAIN_LABELS = 6 -- of the parent domains that are looked up
 local MAX_DOMAIN_LENGTH = 253
 local PROBE_LOCAL_PART = '^roost%-probe=' .. ('%x'):rep(32) .. '$'
 local DEFER_PRIORITY, REFUSE_PRIORITY = 2, 3
-local WAYS = { ['roost-submission'] = 'submission', ['roost-site'] = 'site' }
+local WAYS = { ['roost-submission'] = 'submission', ['roost-site'] = 'site', ['roost-lists'] = 'lists' }
 local STAGES = {
   rewrite = { type = 'prefilter', priority = 10 },
   first = { type = 'prefilter', priority = 9 },
@@ -170,7 +170,7 @@ local function is_from_loopback(task)
 end
 
 -- How the message has entered Postfix: 'submission' from a user, 'site' from a backend, 'local' by the sendmail
--- command, or 'incoming'. For the command, Postfix reports a client on loopback with the port 0.
+-- command, 'lists' from a list manager, or 'incoming'. For the command, Postfix reports a client on loopback with the port 0.
 function roost.way(task)
   return WAYS[daemon_name(task)] or is_from_loopback(task) and task:get_from_ip():get_port() == 0 and 'local' or 'incoming'
 end

@@ -220,6 +220,28 @@ local function sign_local_mail(task)
   end)
 end
 
+-- A list manager has a port of its own, where Postfix checks its login and its envelope sender (mailing-lists.md).
+-- Mail that keeps its author, such as that for a list's owner, was judged when it arrived. If it was spam, it stays
+-- marked, and loses an author for whom SPF would now vouch.
+local function sign_list_mail(task)
+  local sender = (task:get_from { 'smtp', 'orig' } or { { addr = '' } })[1].addr
+  local domain = domain_of(sender):lower()
+  local is_spam = task:has_header('X-Spam-Flag')
+  if not task:get_user() or domain == '' then
+    return roost.defer(task, 'This port is for a list manager, which needs a login and an envelope sender')
+  end
+  with_authors(task, 'From', function(addresses)
+    local author = addresses and #addresses == 1 and domain_of(addresses[1]):lower()
+    if author == domain then
+      return sign(task, domain, true)
+    end
+    task:cache_set('roost_is_suspect', is_spam)
+    if is_spam and (not author or roost.registered_domain(author) == roost.registered_domain(domain)) then
+      lua_mime.modify_headers(task, { remove = { From = 0 }, add = { From = { value = sender, order = -1 } } })
+    end
+  end)
+end
+
 -- The module arc seals with this key (local.d/arc.conf).
 local function prepare_seal(task)
   roost.lookup(task, 'srs-domain', '', function(domain)
@@ -229,7 +251,8 @@ local function prepare_seal(task)
   end)
 end
 
-local HANDLERS = { submission = sign_submission, site = sign_backend_mail, ['local'] = sign_local_mail, incoming = prepare_seal }
+local HANDLERS = { submission = sign_submission, site = sign_backend_mail, ['local'] = sign_local_mail, lists = sign_list_mail,
+  incoming = prepare_seal }
 
 -- This runs before the verdict, so that a message that runs out of time is deferred.
 roost.rule('ROOST_SIGNING', 'first', function(task)

@@ -80,9 +80,10 @@ def image(wanted, release="bookworm", recommends=True):
     return root
 
 
-def installed_image(packages, release="bookworm"):
-    """A system like that of image(), in which PACKAGES are installed. Their services start when a host boots."""
-    root = CACHE / f"{release}-mail"
+def installed_image(packages, release="bookworm", downloaded=()):
+    """A system like that of image(), in which PACKAGES are installed. Their services start when a host boots. With DOWNLOADED, it is a separate
+    system, whose hosts can also install those packages without a mirror."""
+    root = CACHE / f"{release}-{'recipes' if downloaded else 'mail'}"
     record = root / "root/.installed"
     with locked(root):
         if not record.exists():
@@ -91,6 +92,9 @@ def installed_image(packages, release="bookworm"):
         if not record.exists() or set(packages) - set(record.read_text().split()):
             run("unshare", "--mount", "chroot", root, "sh", "-ec", INSTALL, "sh", *packages, env=ENVIRONMENT, timeout=1800)
             record.write_text(" ".join(packages))
+        if downloaded:
+            update_package_lists(root)
+            run("chroot", root, "apt-get", "install", "-y", "--download-only", *downloaded, env=ENVIRONMENT, timeout=1800)
     return root
 
 

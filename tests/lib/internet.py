@@ -77,14 +77,15 @@ def new_subject():
 
 class Internet:
     """Hosts have the programs, and get the executable under test as `make install` would install it. Their release of Debian is $ROOST_DEBIAN, or this
-    machine's. With a PACKAGE, they are bare hosts of RELEASE instead, which have its file, and can install it and the programs without a mirror."""
+    machine's. With a PACKAGE, they are bare hosts of RELEASE instead, which have its file, and can install it and the programs without a mirror.
+    Hosts with the programs can install the packages DOWNLOADED."""
 
-    def __init__(self, folder, release=None, package=None, ttl=1):
+    def __init__(self, folder, release=None, package=None, ttl=1, downloaded=()):
         self.folder, self.package, self.release = folder, package, release or os.environ.get("ROOST_DEBIAN") or own_release()
         if package:
             system = debian_hosts.image(", ".join([run("dpkg-deb", "--show", "--showformat=${Depends}, ${Recommends}", package), *PROGRAMS]), self.release)
         else:
-            system = debian_hosts.installed_image(PROGRAMS + library_packages() * (self.release == own_release()), self.release)
+            system = debian_hosts.installed_image(PROGRAMS + library_packages() * (self.release == own_release()), self.release, downloaded)
         self.compiled = debian_hosts.CACHE / f"{self.release}-mail-hyperscan"
         with contextlib.ExitStack() as self.undo:
             self.hosts = self.closing(debian_hosts.Site(folder, system, {}, self.prepare))

@@ -119,6 +119,7 @@ def site_parts():
         upgrade=site_files("*upgrade*"),
         install=site_files("install quickstart"),
         recipes=site_files("acme behind_proxy message_size restored_site"),
+        other_programs=site_files("other_programs"),
         hosts=site_files("hosts"),
         growth=site_files("growth lost_queue"),
         domain_move=site_files("domain_move"),

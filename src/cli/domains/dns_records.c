@@ -146,11 +146,11 @@ static void add_signing_records(struct zone *z, const struct dns_domain *d)
 
 		z->fn(z->arg, &record);
 	}
-	add_record(z, "_dmarc.", "TXT",
-	           arena_printf(z->arena, "v=DMARC1; p=%s; rua=mailto:postmaster@%.*s",
-	                        dkim_keys_find(&d->keys, DKIM_ACTIVE) != NULL ? "quarantine" : "none",
-	                        BYTES_FMT(d->name)),
-	           "DMARC: the policy for mail that fails both checks");
+	add_record(
+		z, "_dmarc.", "TXT",
+		arena_printf(z->arena, "v=DMARC1; p=%s; rua=mailto:postmaster@%.*s",
+	                     dkim_keys_find(&d->keys, DKIM_ACTIVE) != NULL ? "quarantine" : "none", BYTES_FMT(d->name)),
+		"DMARC: the policy for mail that fails both checks. The postmaster gets reports, which dmarc-cat reads");
 }
 
 /* RFC 6186, RFC 8314, RFC 5804 and RFC 8620. A lower priority is preferred. */

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "account_address.h"
+#include "address_forms.h"
 #include "alias_target.h"
 #include "command.h"
 #include "ip_address.h"
@@ -73,7 +74,8 @@ static bool read_tested_facts(const struct args *a, struct message_facts *facts,
 static bool find_tested_targets(const struct args *a, struct registry_txn *t, struct address_targets *targets,
                                 struct fault *why)
 {
-	const struct bytes address = bytes_of(a->operands[0]), key = address_key(a->config, address, a->arena);
+	const struct bytes address = address_registered_form(t, a->config, bytes_of(a->operands[0]), a->arena);
+	const struct bytes key = address_key(a->config, address, a->arena);
 	const struct bytes catch_all = alias_find_catch_all(t, key);
 	struct account account;
 

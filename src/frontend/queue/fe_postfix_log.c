@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "address.h"
+#include "address_forms.h"
 #include "alloc.h"
 #include "file.h"
 #include "postfix_log.h"
@@ -92,7 +92,8 @@ static void name_local_recipient(const struct config *config, struct trace_line 
 	if (to.n == 0 || l->text[TRACE_ID].n > 0 || l->kind == TRACE_MTA_SENT)
 		return;
 	t = registry_read();
-	if (address_domain_is_ours(t, config, address_split(to).domain) && address_account(t, config, to, &account))
+	if (address_domain_is_ours(t, config, address_split(to).domain) &&
+	    address_account(t, config, address_registered_form(t, config, to, a), &account))
 		l->text[TRACE_USER] = arena_copy(a, bytes_of(account.name));
 	registry_end(&t);
 }

@@ -12,6 +12,7 @@
 #include "names.h"
 #include "registry.h"
 #include "registry_secrets.h"
+#include "rule_pause.h"
 #include "sealing.h"
 #include "user_name.h"
 #include "utf8.h"
@@ -130,7 +131,7 @@ void account_set_disabled(struct registry_txn *t, const struct account *a, bool 
 {
 	if (is_disabled)
 		account_end_access(t, a, ENDS_EVERYTHING);
-	registry_set_flag(account_edit(t, a), account_is_locked(a) ? "stays_disabled" : "disabled", is_disabled);
+	rule_pause_set_state_flag(t, a, account_is_locked(a) ? "stays_disabled" : "disabled", is_disabled);
 }
 
 bool account_is_locked(const struct account *a)
@@ -146,6 +147,7 @@ void account_lock(struct registry_txn *t, const struct account *a)
 		registry_set_flag(record, "stays_disabled", json_get_flag(record, "disabled"));
 	registry_set_flag(record, "disabled", true);
 	registry_set_flag(record, "locked", true);
+	rule_pause_end_approvals(record);
 	account_end_access(t, a, ENDS_EVERYTHING);
 }
 

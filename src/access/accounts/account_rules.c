@@ -50,8 +50,16 @@ void forwarding_to_record(const struct forwarding *f, json_t *record)
 	registry_set_flag(record, "no_copy", f->count > 0 && !f->keeps_copy);
 }
 
-/* A form in a browser may change line ends and the spaces around a text. */
-static bool is_same_vacation_text(struct bytes a, struct bytes b)
+bool forwarding_has_address(const struct forwarding *f, const char *address)
+{
+	for (size_t i = 0; i < f->count; i++) {
+		if (bytes_equal_nocase_str(bytes_of(f->addresses[i]), address))
+			return true;
+	}
+	return false;
+}
+
+bool vacation_is_same_text(struct bytes a, struct bytes b)
 {
 	for (a = bytes_trim(a), b = bytes_trim(b); a.n > 0 && b.n > 0; a = bytes_from(a, 1), b = bytes_from(b, 1)) {
 		a = bytes_from(a, bytes_starts(a, BYTES_LIT("\r\n")));
@@ -64,7 +72,7 @@ static bool is_same_vacation_text(struct bytes a, struct bytes b)
 
 void vacation_set_text(struct vacation *v, const char *text)
 {
-	if (!is_same_vacation_text(bytes_of(v->text), bytes_of(text))) {
+	if (!vacation_is_same_text(bytes_of(v->text), bytes_of(text))) {
 		v->html = "";
 		v->is_text_generated = false;
 	}

@@ -32,6 +32,11 @@ struct forwarding forwarding_from_record(const json_t *record);
 void vacation_to_record(const struct vacation *v, json_t *record);
 void forwarding_to_record(const struct forwarding *f, json_t *record);
 
+/* In any letter case. */
+bool forwarding_has_address(const struct forwarding *f, const char *address);
+
+/* It ignores line ends and the spaces around a text, which a form in a browser may change. */
+bool vacation_is_same_text(struct bytes a, struct bytes b);
 /* Replace the text. If that changes it, the HTML is dropped, because it would still have the old message. */
 void vacation_set_text(struct vacation *v, const char *text);
 

@@ -41,6 +41,7 @@ layer_sources += files(
   'principal_list.c',
   'record_labels.c',
   'private_entries.c',
+  'rule_pause.c',
   'send_as.c',
   'sender_lists.c',
   'site_table.c',

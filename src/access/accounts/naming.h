@@ -14,6 +14,8 @@
 /* A flag in such a record: the daemon enforces second factors, appointed administrators, and the suspension and limits
  * of domains. */
 #define NAMING_KNOWS_ACCESS_RULES "access_rules"
+/* A flag in such a record: the daemon follows and ends the approvals of rule_pause.h. */
+#define NAMING_KNOWS_APPROVALS "rule_approvals"
 /* A flag in such a record: the daemon serves the domains' address books. */
 #define NAMING_KNOWS_COLLEAGUES "colleagues"
 /* A flag in such a record: the daemon verifies the hashes of passlib, and CRAM-MD5. */

@@ -10,5 +10,7 @@
 
 /* True with WHY, which may be NULL. It reads this daemon's copy of the registry. USER may be a former name. */
 bool account_is_muted(const struct config *config, struct bytes user, struct fault *why);
+/* The same for mail that a rule has caused under APPROVAL, which is from rule_pause_approval() or empty. */
+bool account_is_muted_despite(const struct config *config, struct bytes user, struct bytes approval, struct fault *why);
 
 #endif

@@ -8,6 +8,7 @@
 #include "account_login.h"
 #include "domain.h"
 #include "drained.h"
+#include "rule_pause.h"
 
 static struct bytes link_name(char to[REGISTRY_MAX_KEY], const char *source, const char *key)
 {
@@ -93,7 +94,7 @@ static void copy_entry_values(struct registry_txn *t, const struct account *a, c
 	json_t *record = account_edit(t, a);
 
 	registry_set_text(record, "source_name", bytes_of(name));
-	registry_set_flag(record, "source_disabled", e->is_disabled);
+	rule_pause_set_state_flag(t, a, "source_disabled", e->is_disabled);
 	if (e->display_name != NULL)
 		registry_set_text(record, "display_name", bytes_of(e->display_name));
 	if (!changes_quota && !is_new)

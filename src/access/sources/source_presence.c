@@ -9,6 +9,7 @@
 #include "audit_event.h"
 #include "log.h"
 #include "registry.h"
+#include "rule_pause.h"
 
 struct presence_update {
 	char *account, *name, *key, *login;
@@ -47,7 +48,7 @@ static bool store_presence(void *arg, struct registry_txn *t, struct fault *why)
 	if (may_log_in || u->reason != NULL)
 		registry_set_flag(account_edit(t, &a), "source_gone", !may_log_in);
 	if (may_log_in || u->is_disabled)
-		registry_set_flag(account_edit(t, &a), "source_disabled", !may_log_in);
+		rule_pause_set_state_flag(t, &a, "source_disabled", !may_log_in);
 	return true;
 }
 

@@ -322,15 +322,17 @@ static bool find_rules(struct filter *f)
 {
 	const struct rules_owner owner = { f->user, f->view, f->inbox };
 	const bool must_keep = f->failures[SCRIPT_OWN] != NULL || f->failures[SCRIPT_AFTER] != NULL;
+	struct rules_script rules;
 
 	if (f->event != NULL || f->is_spam || folder_of_user(f->user).n > 0 || f->failures[SCRIPT_RULES] != NULL)
 		return true;
-	if (!user_rules_script(f->backend, &owner, (uint64_t)f->input.now, must_keep, &f->scratch, &f->input.closing,
-	                       &f->why)) {
+	if (!user_rules_script(f->backend, &owner, (uint64_t)f->input.now, must_keep, &f->scratch, &rules, &f->why)) {
 		f->failed_script = SCRIPT_RULES;
 		return false;
 	}
-	f->has_run[SCRIPT_RULES] = f->input.closing != NULL;
+	f->input.closing = rules.script;
+	f->approval = rules.approval;
+	f->has_run[SCRIPT_RULES] = rules.script != NULL;
 	return true;
 }
 
@@ -338,12 +340,10 @@ static bool find_rules(struct filter *f)
  */
 static void restrict_if_muted(struct filter *f, const struct sieve_script *scripts[SCRIPTS_AT_DELIVERY])
 {
-	if ((scripts[SCRIPT_OWN] == NULL && f->input.closing == NULL) || (f->event != NULL && f->event->is_global) ||
+	if (scripts[SCRIPT_OWN] == NULL || (f->event != NULL && f->event->is_global) ||
 	    !account_is_muted(f->backend->cfg, f->user, NULL))
 		return;
 	f->input.muted_scripts = 1u << SCRIPT_OWN;
-	f->input.closing = NULL;
-	f->has_run[SCRIPT_RULES] = false;
 	if (account_name_withholds(f->backend->cfg, f->user, INT64_MAX)) {
 		scripts[SCRIPT_OWN] = NULL;
 		f->has_run[SCRIPT_OWN] = false;

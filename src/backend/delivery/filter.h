@@ -84,6 +84,7 @@ struct filter {
 	/* While it runs. */
 	struct arena scratch; /* may hold the decoded message, which is too much to keep for each recipient */
 	struct sieve_result result;
+	struct bytes approval;       /* of the user's rules, in SCRATCH (user_rules.h) */
 	uint64_t searched;           /* mailboxes that were tried for an id or a special use */
 	struct server_entries *site; /* in SCRATCH; NULL: not opened, or the store has the server's entries */
 	struct map site_values;      /* name -> struct bytes, in SCRATCH */

@@ -59,6 +59,8 @@ static struct outbox_job *add_outbox_job(struct planning *p, enum outbox_kind ki
 		                                     .recipient_count = action->recipient_count,
 		                                     .flags = action->flags,
 		                                     .is_operators = filter_is_operators(p->filter, action->script) };
+	if (action->script == SCRIPT_RULES)
+		p->jobs[p->job_count].approval = p->filter->approval;
 	p->filter->sent_counts[action->script] += (uint32_t)action->recipient_count;
 	return &p->jobs[p->job_count++];
 }

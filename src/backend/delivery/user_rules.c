@@ -8,6 +8,7 @@
 #include "account_rules.h"
 #include "account_stamp.h"
 #include "registry.h"
+#include "rule_pause.h"
 #include "scripts.h"
 
 struct rules_policy user_rules_policy(const struct backend *b)
@@ -26,18 +27,18 @@ struct rules_policy user_rules_policy(const struct backend *b)
 struct rules {
 	struct vacation vacation;
 	struct forwarding forwarding;
+	const char *approval;
 };
 
 /* In a registry that is behind the store, the name may still belong to an earlier user. An INBOX has no stamp until
  * its account has been made. */
-static const json_t *find_record(struct registry_txn *t, const struct rules_owner *owner)
+static const json_t *find_record(struct registry_txn *t, const struct rules_owner *owner, struct account *account_r)
 {
 	const char *id = json_get_text(registry_peek(t, NAME_RECORDS, owner->name), "account");
 	const json_t *record = id[0] != '\0' ? registry_peek(t, RULES_RECORDS, bytes_of(id)) : NULL;
 	struct account_stamp stamp;
-	struct account account;
 
-	if (record == NULL || !account_by_exact_name(t, owner->name, &account))
+	if (record == NULL || !account_by_exact_name(t, owner->name, account_r))
 		return NULL;
 	return !account_stamp_read(owner->view, owner->inbox, &stamp) || strcmp(stamp.id, id) == 0 ? record : NULL;
 }
@@ -46,16 +47,24 @@ static const json_t *find_record(struct registry_txn *t, const struct rules_owne
 static bool read_rules(const struct backend *b, struct registry_txn *t, const struct rules_owner *owner, uint64_t now,
                        struct rules *rules_r)
 {
-	const json_t *record = find_record(t, owner);
+	struct account account;
+	const json_t *record = find_record(t, owner, &account);
+	struct forwarding stored;
 	struct rules_policy policy;
+	struct rule_pause pause;
 
 	if (record == NULL)
 		return false;
 	policy = user_rules_policy(b);
-	*rules_r = (struct rules){ vacation_from_record(record), forwarding_from_record(record) };
-	rules_r->vacation.is_enabled = policy.allows_vacation && vacation_is_active(&rules_r->vacation, now);
-	if (rules_r->forwarding.count > policy.max_addresses)
-		rules_r->forwarding.count = 0;
+	pause = rule_pause_of(t, &account);
+	stored = forwarding_from_record(record);
+	if (stored.count > policy.max_addresses)
+		stored.count = 0;
+	*rules_r = (struct rules){ vacation_from_record(record), rule_pause_filter(&pause, &stored),
+		                   rule_pause_approval(&pause) };
+	if (!policy.allows_vacation || rule_pause_stops_reply(&pause, &rules_r->vacation))
+		rules_r->vacation.is_enabled = false;
+	rules_r->vacation.is_enabled = vacation_is_active(&rules_r->vacation, now);
 	return rules_r->vacation.is_enabled || rules_r->forwarding.count > 0;
 }
 
@@ -118,7 +127,7 @@ static void free_script(void *arg)
 }
 
 bool user_rules_script(const struct backend *b, const struct rules_owner *owner, uint64_t now, bool must_keep,
-                       struct arena *a, const struct sieve_script **script_r, struct fault *why)
+                       struct arena *a, struct rules_script *script_r, struct fault *why)
 {
 	struct registry_txn *t = registry_read();
 	struct sieve_script *script = NULL;
@@ -126,14 +135,17 @@ bool user_rules_script(const struct backend *b, const struct rules_owner *owner,
 	struct rules rules;
 	bool ok;
 
-	if (read_rules(b, t, owner, now, &rules))
+	*script_r = (struct rules_script){ .script = NULL };
+	if (read_rules(b, t, owner, now, &rules)) {
 		write_script(&text, &rules, must_keep);
+		script_r->approval = arena_copy(a, bytes_of(rules.approval));
+	}
 	ok = !registry_has_failed(t, why) &&
 	     (text.n == 0 || (script = sieve_compile(buffer_bytes(&text), SIEVE_ALL_EXTENSIONS, why)) != NULL);
 	registry_end(&t);
 	buffer_fini(&text);
 	if (script != NULL)
 		arena_on_free(a, free_script, script);
-	*script_r = script;
+	script_r->script = script;
 	return ok;
 }

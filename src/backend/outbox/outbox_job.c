@@ -4,6 +4,7 @@
 #include "cursor.h"
 
 #define OPERATORS_MARK "-operator"
+#define APPROVAL_MARK "-approval:" /* the id follows */
 
 static bool job_sends_mail(enum outbox_kind kind)
 {
@@ -17,7 +18,33 @@ static void write_job_recipients(struct buffer *to, const struct bytes *recipien
 		buffer_add_bytes32(to, recipients[i]);
 }
 
-/* The fallback, the delivery and the operator's mark take fields that the job's kind does not use, so that older
+static void write_mailbox_or_mark(struct buffer *to, const struct outbox_job *job)
+{
+	if (job_sends_mail(job->kind) && job->is_operators) {
+		buffer_add_bytes32(to, BYTES_LIT(OPERATORS_MARK));
+	} else if (job_sends_mail(job->kind) && job->approval.n > 0) {
+		buffer_add_u32le(to, (uint32_t)(sizeof(APPROVAL_MARK) - 1 + job->approval.n));
+		buffer_add_str(to, APPROVAL_MARK);
+		buffer_add(to, job->approval);
+	} else {
+		buffer_add_bytes32(to, job->mailbox);
+	}
+}
+
+static void read_job_mark(struct outbox_job *job)
+{
+	job->is_operators = false;
+	job->approval = BYTES_NONE;
+	if (!job_sends_mail(job->kind))
+		return;
+	job->is_operators = bytes_equal_str(job->mailbox, OPERATORS_MARK);
+	if (bytes_starts(job->mailbox, BYTES_LIT(APPROVAL_MARK)))
+		job->approval = bytes_from(job->mailbox, sizeof(APPROVAL_MARK) - 1);
+	if (job->is_operators || job->approval.n > 0)
+		job->mailbox = BYTES_NONE;
+}
+
+/* The fallback, the delivery and the marks take fields that the job's kind does not use, so that older
  * members can still read the job. */
 void outbox_job_write(struct buffer *to, const struct outbox_job *job)
 {
@@ -28,8 +55,7 @@ void outbox_job_write(struct buffer *to, const struct outbox_job *job)
 	buffer_add_bytes32(to, job->header);
 	buffer_add_bytes32(to, job->text);
 	buffer_add_bytes32(to, job->kind == OUTBOX_FILE ? job->fallback : job->sender);
-	buffer_add_bytes32(to,
-	                   job_sends_mail(job->kind) && job->is_operators ? BYTES_LIT(OPERATORS_MARK) : job->mailbox);
+	write_mailbox_or_mark(to, job);
 	buffer_add_bytes32(to, job->kind == OUTBOX_REDIRECT ? job->fallback : job->flags);
 	if (job->kind == OUTBOX_FILE)
 		write_job_recipients(to, &job->delivery, job->delivery.n > 0);
@@ -59,9 +85,7 @@ bool outbox_job_read(struct bytes value, struct arena *a, struct outbox_job *job
 		job_r->sender = BYTES_NONE;
 	if (kind == OUTBOX_REDIRECT)
 		job_r->flags = BYTES_NONE;
-	job_r->is_operators = job_sends_mail(job_r->kind) && bytes_equal_str(job_r->mailbox, OPERATORS_MARK);
-	if (job_r->is_operators)
-		job_r->mailbox = BYTES_NONE;
+	read_job_mark(job_r);
 	job_r->recipients = recipients = arena_array(a, count, sizeof(*recipients));
 	job_r->recipient_count = count;
 	for (size_t i = 0; i < count; i++) {

@@ -40,6 +40,8 @@ struct outbox_job {
 	struct bytes fallback;
 	/* FILE: the delivery's operation id in hexadecimal, so that MAILBOX stores the message once. May be empty. */
 	struct bytes delivery;
+	/* REDIRECT, REPLY: under which a disabled user's rule has caused it (rule_pause.h). May be empty. */
+	struct bytes approval;
 	bool is_operators; /* REDIRECT, REPLY: the script is the operator's, so the user's limits and lock do not apply
 	                    */
 };

@@ -261,7 +261,7 @@ static bool user_may_send_job(struct job_work *w)
 
 	if (account_name_withholds(config, w->job.user, w->message.savedate))
 		return fault_set(&w->why, FAULT_CLIENT, ACCOUNT_WITHHELD_TEXT);
-	return !account_is_muted(config, w->job.user, &w->why);
+	return !account_is_muted_despite(config, w->job.user, w->job.approval, &w->why);
 }
 
 /* Mail above a limit waits like mail that the MTA has deferred. */

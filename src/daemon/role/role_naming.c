@@ -111,6 +111,7 @@ static bool publish_rules(void *arg, struct registry_txn *t, struct fault *why)
 	registry_set_text(own, NAMING_ORPHAN, naming_find_orphan(t, own));
 	registry_set_flag(own, NAMING_KNOWS_GROUPS_AND_DOMAINS, true);
 	registry_set_flag(own, NAMING_KNOWS_ACCESS_RULES, true);
+	registry_set_flag(own, NAMING_KNOWS_APPROVALS, true);
 	registry_set_flag(own, NAMING_KNOWS_COLLEAGUES, true);
 	registry_set_flag(own, NAMING_KNOWS_PASSLIB_HASHES, true);
 	registry_set_flag(own, NAMING_KNOWS_SEND_AS, true);

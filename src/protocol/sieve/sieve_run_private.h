@@ -76,7 +76,7 @@ struct sieve_state {
 
 	bool is_keep_cancelled, has_vacation; /* by the present one of sieve_run()'s scripts */
 	bool has_discard, ignores_discard;    /* likewise */
-	bool has_any_vacation;                /* by any script so far */
+	bool has_any_vacation;                /* by any script so far that is not muted */
 	bool is_closing, retains_keep;        /* the closing script runs; one of its redirects has meant keep */
 	struct sieve_action *actions;
 	size_t action_count, action_cap;

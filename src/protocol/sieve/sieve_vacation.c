@@ -221,8 +221,11 @@ static bool run_vacation(struct sieve_state *r, const struct sieve_node *n)
 		return false;
 	if (r->has_vacation || r->count_of[SIEVE_REJECT] > 0)
 		return sieve_fail(r, FAULT_CLIENT, "vacation does not go with reject or another vacation");
-	r->has_vacation = r->has_any_vacation = true;
-	if (sieve_is_muted(r) || r->count_of[SIEVE_REPLY] > 0 || (own = answering_address(r, n)).n == 0)
+	r->has_vacation = true;
+	if (sieve_is_muted(r))
+		return false;
+	r->has_any_vacation = true;
+	if (r->count_of[SIEVE_REPLY] > 0 || (own = answering_address(r, n)).n == 0)
 		return false;
 	m = vacation_memory(r, n);
 	if (sieve_recall(r, &m))

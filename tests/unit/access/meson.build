@@ -16,5 +16,6 @@ unit_tests = {
   'registry_horizon': ['registry', 'kv'],
   'registry_index': ['accounts', 'registry', 'kv'],
   'registry_rules': ['registry', 'kv'],
+  'rule_pause': ['accounts', 'registry'],
   'token': ['auth'],
 }

@@ -144,7 +144,7 @@ layer_uses = {
   'cli/trace': ['cli/command'],
   'cli/domains': ['cli/move'],
   'cli/sharing': ['cli/domains'],
-  'cli/users': ['cli/domains', 'cli/queue', 'cli/sieve', 'cli/status'],
+  'cli/users': ['cli/sharing', 'cli/queue', 'cli/sieve', 'cli/status'],
   'cli/site_import': ['cli/users'],
   'cli/servers': ['cli/config', 'cli/domains', 'cli/store'],
   'cli/archive': ['cli/status'],

@@ -16,6 +16,7 @@ extern const struct api_route dns_routes[];
 extern const struct api_route factors_routes[];
 extern const struct api_route deleted_routes[], mailboxes_routes[], moves_routes[], servers_routes[], status_routes[],
 	trace_routes[];
+extern const struct api_route leave_routes[];
 extern const struct api_route queue_routes[];
 extern const struct api_route reset_link_routes[];
 extern const struct api_route rules_routes[];
@@ -29,6 +30,7 @@ static const struct {
 	const struct api_route *routes;
 } route_tables[] = {
 	{ "Users", users_routes },
+	{ "Users", leave_routes },
 	{ "Users", user_imports_routes },
 	{ "Users' logins", logins_routes },
 	{ "Administrators", admins_routes },

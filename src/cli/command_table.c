@@ -42,6 +42,7 @@ extern const struct cli_command
 	roost_sieve_run, roost_sieve_list, roost_sieve_failing, roost_sieve_audit;
 extern const struct cli_command roost_sieve_put, roost_sieve_activate, roost_sieve_deactivate, roost_sieve_delete;
 extern const struct cli_command roost_user_search;
+extern const struct cli_command roost_user_leave;
 extern const struct cli_command roost_user_set, roost_user_share;
 extern const struct cli_command roost_user_vacation;
 extern const struct cli_command roost_user_forward;
@@ -51,7 +52,7 @@ extern const struct cli_command roost_user_lock, roost_user_unlock, roost_user_r
 extern const struct cli_command roost_factor, roost_factor_list, roost_factor_remove, roost_factor_require;
 static const struct cli_command *const user_commands[] = {
 	&roost_user, &roost_user_create, &roost_user_add, &roost_user_passwd, &roost_user_del, &roost_user_list, &roost_user_search,
-	&roost_user_disable, &roost_user_enable, &roost_user_blocked, &roost_user_confirm,
+	&roost_user_leave, &roost_user_disable, &roost_user_enable, &roost_user_blocked, &roost_user_confirm,
 	&roost_user_lock, &roost_user_unlock, &roost_user_reset_link, &roost_user_limit,
 	&roost_user_app_password, &roost_user_import_logins,
 	&roost_user_set, &roost_user_share,

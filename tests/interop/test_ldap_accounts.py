@@ -57,7 +57,7 @@ def site(request):
         keys = {k: v for k, v in manual_keys("ldap").items() if k != "ldap_ca_file"}
         server = {"ldap_uri": slapd.url, "ldap_bind_dn": "cn=root,dc=example", "ldap_password": PASSWORD, "ldap_base": "dc=example", "ldap_timeout": 60}
         s = SourceSite({**keys, **server, "ldap_quota_attribute": "employeeType", "ldap_forward_attribute": "description"},
-                       backend_keys={**server, "auth_mech": "pts", "ldap_member_method": "filter", "ldap_member_base": "dc=example",
+                       backend_keys={**server, "sendmail": "/bin/true", "auth_mech": "pts", "ldap_member_method": "filter", "ldap_member_base": "dc=example",
                                      "ldap_member_filter": "(description=%u)"}, rules=getattr(request, "param", None))
         s.slapd = slapd
         yield s
@@ -239,6 +239,19 @@ def test_a_locked_entry_is_disabled_unless_a_guesser_has_locked_it(site, name, a
     assert site.deliver(f"{name}@example.org") == 250 and ("source_disabled" in site.account(name)) == is_disabled
     site.slapd.change(change, "-e", "relax")
     assert site.messages(name) == 2 and "source_disabled" not in site.account(name)
+
+
+def test_forwarding_that_is_set_for_a_disabled_entry_lasts_until_the_entry_is_enabled(site):
+    def set_lock(line):
+        site.slapd.change(f"dn: uid=leaver,dc=example\nchangetype: modify\nreplace: pwdAccountLockedTime\n{line}", "-e", "relax")
+        assert site.deliver("leaver@example.org") == 250 and ("source_disabled" in site.account("leaver")) == bool(line)
+
+    add(site, "leaver")
+    set_lock("pwdAccountLockedTime: 000001010000Z\n")
+    assert "is forwarded" in site.user("forward", "leaver", "heir@example.net")
+    set_lock("")
+    set_lock("pwdAccountLockedTime: 000001010000Z\n")
+    assert "is paused, because the user is disabled in LDAP" in site.user("forward", "leaver")
 
 
 def test_a_name_that_administrators_cannot_type_breaks_no_list(site):

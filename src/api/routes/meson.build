@@ -16,6 +16,7 @@ layer_sources += files(
   'route_factors.c',
   'route_folders.c',
   'route_groups.c',
+  'route_leave.c',
   'route_logins.c',
   'route_mailboxes.c',
   'route_moves.c',

@@ -4,10 +4,24 @@
 
 #define PROBLEM_MEMBERS \
 	"problem:string|null problem_code:'forbidden'|'no_mta'|'old_server'|'no_mailbox'|'unreachable'|null"
+#define PAUSE_MEMBERS "pause:string|null pause_code:'disabled'|'disabled_in_source'|'locked'|'suspended'|null "
 #define VACATION_TYPE \
-	"{enabled:boolean subject:string text:string start:time|null end:time|null active:boolean " PROBLEM_MEMBERS "}"
-#define FORWARDING_TYPE "{addresses:[string] keep_copy:boolean max_addresses:integer " PROBLEM_MEMBERS "}"
-#define PROBLEM_HELP "`problem` is set if the user's server would not carry this out. Turning it on is then refused."
+	"{enabled:boolean subject:string text:string start:time|null end:time|null active:boolean paused:boolean " PAUSE_MEMBERS \
+		PROBLEM_MEMBERS "}"
+#define FORWARDING_TYPE \
+	"{addresses:[string] paused_addresses:[string] keep_copy:boolean max_addresses:integer " PAUSE_MEMBERS \
+		PROBLEM_MEMBERS "}"
+#define PROBLEM_HELP \
+	"`problem` is set if the user's server would not carry this out. Turning it on is then refused. `pause` is set " \
+	"while the account is not enabled, and is the reason for whatever is paused."
+
+/* A user's request may still be running when they are disabled, and must not count as an administrator's. */
+static json_t *options_of_rules_change(const struct api_call *call, bool is_on)
+{
+	if (call->route->role == API_USER)
+		return json_pack("[s]", "--if-enabled");
+	return json_pack("[s*]", is_on && route_is_true(call, "resume") ? "--resume" : NULL);
+}
 
 static json_t *get_vacation(struct api_call *call)
 {
@@ -17,8 +31,10 @@ static json_t *get_vacation(struct api_call *call)
 static json_t *put_vacation(struct api_call *call)
 {
 	static const char *const parts[] = { "subject", "text", "start", "end" };
-	json_t *options = json_pack("[s]", json_is_true(json_object_get(call->input, "enabled")) ? "--on" : "--off");
+	const bool is_on = route_is_true(call, "enabled");
+	json_t *options = options_of_rules_change(call, is_on);
 
+	(void)json_array_append_new(options, json_string(is_on ? "--on" : "--off"));
 	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
 		const char *value = api_text(call, parts[i]);
 
@@ -30,10 +46,17 @@ static json_t *put_vacation(struct api_call *call)
 /* The command prints an object for each address. RESULT may be NULL. */
 static json_t *with_plain_addresses(json_t *result)
 {
-	json_t *addresses = json_object_get(result, "addresses");
+	json_t *addresses = json_object_get(result, "addresses"), *paused = json_array(), *row;
+	size_t i;
 
-	for (size_t i = 0; i < json_array_size(addresses); i++)
-		(void)json_array_set(addresses, i, json_object_get(json_array_get(addresses, i), "address"));
+	json_array_foreach (addresses, i, row) {
+		json_t *address = json_object_get(row, "address");
+
+		if (json_get_flag(row, "paused"))
+			(void)json_array_append(paused, address);
+		(void)json_array_set(addresses, i, address);
+	}
+	(void)json_object_set_new(result, "paused_addresses", paused);
 	return result;
 }
 
@@ -45,6 +68,7 @@ static json_t *get_forwarding(struct api_call *call)
 static json_t *put_forwarding(struct api_call *call)
 {
 	json_t *addresses = json_object_get(call->input, "addresses"), *operands = json_pack("[s]", route_user(call));
+	json_t *options = options_of_rules_change(call, json_array_size(addresses) > 0);
 	const char *command = "user forward";
 
 	if (json_array_size(addresses) == 0)
@@ -52,11 +76,14 @@ static json_t *put_forwarding(struct api_call *call)
 	else if (json_is_false(json_object_get(call->input, "keep_copy")))
 		command = "user forward --no-copy";
 	(void)json_array_extend(operands, addresses);
-	return with_plain_addresses(api_run_with(call, command, NULL, operands, NULL));
+	return with_plain_addresses(api_run_with(call, command, options, operands, NULL));
 }
 
 /* clang-format off */
 #define RULES_USER_INPUT { .name = "user", .help = "The user's name.", .resolve = user_of_settings }
+#define RESUME_INPUT \
+	{ .name = "resume", .type = "boolean", \
+	  .help = "For a disabled user, also put into force what is paused. By default, only a new address or text is." }
 #define VACATION_INPUTS \
 	{ .name = "enabled", .type = "boolean", .flags = API_REQUIRED, .help = "Whether replies are sent." }, \
 	{ .name = "subject", .help = "The subject. The default is `Auto:` and the subject of the message." }, \
@@ -75,7 +102,7 @@ const struct api_route rules_routes[] = {
 	  .result = VACATION_TYPE, .command = "user vacation", .handle = get_vacation },
 	{ .method = "PUT", .path = "/users/{user}/vacation", .id = "setVacation",
 	  .summary = "Replace a user's out-of-office reply",
-	  .scope = "scripts", .role = API_DOMAIN_ADMIN, .inputs = API_INPUTS(RULES_USER_INPUT, VACATION_INPUTS),
+	  .scope = "scripts", .role = API_DOMAIN_ADMIN, .inputs = API_INPUTS(RULES_USER_INPUT, VACATION_INPUTS, RESUME_INPUT),
 	  .result = VACATION_TYPE, .command = "user vacation", .handle = put_vacation },
 	{ .method = "GET", .path = "/users/{user}/forwarding", .id = "getForwarding",
 	  .summary = "Get a user's forwarding", .description = PROBLEM_HELP,
@@ -83,7 +110,7 @@ const struct api_route rules_routes[] = {
 	  .result = FORWARDING_TYPE, .command = "user forward", .handle = get_forwarding },
 	{ .method = "PUT", .path = "/users/{user}/forwarding", .id = "setForwarding",
 	  .summary = "Replace a user's forwarding",
-	  .scope = "scripts", .role = API_DOMAIN_ADMIN, .inputs = API_INPUTS(RULES_USER_INPUT, FORWARDING_INPUTS),
+	  .scope = "scripts", .role = API_DOMAIN_ADMIN, .inputs = API_INPUTS(RULES_USER_INPUT, FORWARDING_INPUTS, RESUME_INPUT),
 	  .result = FORWARDING_TYPE, .command = "user forward", .handle = put_forwarding },
 
 	{ .method = "GET", .path = "/account/vacation", .id = "getOwnVacation",

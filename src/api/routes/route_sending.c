@@ -79,7 +79,7 @@ const struct api_route sending_routes[] = {
 	  .scope = "users", .role = API_DOMAIN_ADMIN,
 	  .inputs = API_INPUTS(INPUT_USER(api_user)),
 	  .result = "{password_revoked:boolean app_passwords_revoked:integer tokens_revoked:integer "
-	            "messages_held:integer queue_notice:string second_factors:integer forwarding?:[{address:string}] "
+	            "messages_held:integer queue_notice:string second_factors:integer forwarding?:[{address:string paused:boolean}] "
 	            "scripts?:[{name:string active:boolean text:string|null}]}",
 	  .has_secret_result = true,
 	  .command = "user lock", .handle = post_lock },

@@ -16,6 +16,7 @@
 #include "import_scripts.h"
 #include "import_tree.h"
 #include "registry_remote.h"
+#include "rule_pause.h"
 #include "rules_support.h"
 #include "send_as.h"
 #include "sender_lists.h"
@@ -119,8 +120,17 @@ struct rules_import {
 	struct forwarding forwarding;
 	json_t *senders;
 	const char *server;
-	bool has_rules; /* already */
+	bool has_rules;    /* already */
+	const char *pause; /* why some of them are paused, or NULL */
 };
+
+static const char *pause_of_imported_rules(const struct rules_import *r, struct rule_pause pause)
+{
+	const bool stops_reply = r->vacation.is_enabled && rule_pause_stops_reply(&pause, &r->vacation);
+	const bool stops_forwarding = rule_pause_filter(&pause, &r->forwarding).count < r->forwarding.count;
+
+	return stops_reply || stops_forwarding ? rule_pause_reason(pause.cause) : NULL;
+}
 
 static bool find_present_rules(void *arg, struct registry_txn *t, struct fault *why)
 {
@@ -132,6 +142,7 @@ static bool find_present_rules(void *arg, struct registry_txn *t, struct fault *
 		return false;
 	r->server = arena_str(&r->user->arena, bytes_of(a.server));
 	rules = registry_get(t, RULES_RECORDS, bytes_of(a.id));
+	r->pause = pause_of_imported_rules(r, rule_pause_of(t, &a));
 	r->has_rules = json_object_size(rules) > (json_object_get(rules, SEND_AS_MEMBER) != NULL ? 1 : 0);
 	return true;
 }
@@ -189,7 +200,8 @@ static bool import_rules(struct account_import *x, json_t *record, struct bytes 
 		                  forwarding_from_record(record),
 		                  json_object_get(record, SENDER_LISTS_MEMBER),
 		                  "",
-		                  false };
+		                  false,
+		                  NULL };
 
 	(void)unused;
 	if (!check_imported_forwarding(json_object_get(record, "forward"), &u->why) ||
@@ -202,6 +214,8 @@ static bool import_rules(struct account_import *x, json_t *record, struct bytes 
 	}
 	if (!registry_remote_once(config, store_imported_rules, &r, &u->why))
 		return false;
+	if (r.pause != NULL)
+		import_note(u, NULL, "the imported reply or forwarding is paused, because %s", r.pause);
 	if (r.vacation.is_enabled)
 		note_unsupported_rule(u, "the out-of-office reply", rules_support_vacation(config, u->name, r.server));
 	if (r.forwarding.count > 0)

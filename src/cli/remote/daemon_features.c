@@ -11,6 +11,16 @@ struct feature_check {
 	struct cluster cluster;
 };
 
+/* A host that has gone back to 0.5.0 keeps the flags in its RECORD. But that release removes an empty NAMING_ORPHAN. */
+static bool daemon_has_feature(const json_t *record, const char *feature)
+{
+	const bool is_after_0_5_0 = bytes_equal_str(bytes_of(feature), NAMING_KNOWS_APPROVALS);
+
+	if (is_after_0_5_0 && json_object_get(record, NAMING_ORPHAN) == NULL)
+		return false;
+	return json_get_flag(record, feature);
+}
+
 static bool check_daemon_release(const struct feature_check *check, struct registry_txn *t,
                                  const struct cluster_node *node, struct fault *why)
 {
@@ -19,7 +29,7 @@ static bool check_daemon_release(const struct feature_check *check, struct regis
 
 	user_name_lower(bytes_of(node->server), &name);
 	buffer_addf(&name, "/%s", node->name);
-	knows = json_get_flag(registry_peek(t, NAMING_RECORDS, buffer_bytes(&name)), check->feature);
+	knows = daemon_has_feature(registry_peek(t, NAMING_RECORDS, buffer_bytes(&name)), check->feature);
 	buffer_fini(&name);
 	/* A Cyrus backend has no addresses here, and never reads the registry. */
 	return knows || services_empty(&node->at) ||

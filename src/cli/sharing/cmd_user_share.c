@@ -1,5 +1,7 @@
 /* cmd_user_share.c - `roost user share`: opens all of a user's folders, or their INBOX, to a colleague or a group, and
  * shows who can open which. It stores nothing but the folders' rights. */
+#include "cmd_user_share.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -30,19 +32,20 @@ static bool read_shared_folders(struct user_sharing *s, struct fault *why)
 	return true;
 }
 
-static bool open_user_sharing(struct user_sharing *s, const struct args *a, struct fault *why)
+struct user_sharing *user_sharing_open(const struct args *a, const char *owner, struct fault *why)
 {
-	struct buffer owner = { 0 };
-	const bool ok = cluster_spell_user(a->config, bytes_of(a->operands[0]), &owner, why);
+	struct user_sharing *s = arena_zalloc(a->arena, sizeof(*s));
+	struct buffer spelled = { 0 };
+	const bool ok = cluster_spell_user(a->config, bytes_of(owner), &spelled, why);
 	struct names names;
 
 	s->f = folder_admin_new(a);
-	s->owner = arena_adopt_str(a->arena, &owner);
+	s->owner = arena_adopt_str(a->arena, &spelled);
 	names = names_of(a->config, bytes_of(s->owner), false);
 	if (!ok || !names_check_user(&names, names.user, why))
-		return false;
+		return NULL;
 	s->inbox = names_inbox_in(a->arena, &names, names.user);
-	return read_shared_folders(s, why);
+	return read_shared_folders(s, why) ? s : NULL;
 }
 
 /* ---- showing ---- */
@@ -129,7 +132,7 @@ static const char *scope_of_summary(const struct user_sharing *s, const struct s
 	return "some";
 }
 
-static void print_user_sharing(const struct user_sharing *s)
+void user_sharing_print(const struct user_sharing *s)
 {
 	static const struct table_column columns[] = {
 		{ "who", "WHO", -24, false },
@@ -190,6 +193,19 @@ static bool check_sharee(const struct user_sharing *s, const char **who, struct 
 	return true;
 }
 
+static bool check_not_owner(const struct user_sharing *s, const char *who, struct fault *why)
+{
+	if (names_same_user(s->f->args->config, bytes_of(who), bytes_of(s->owner)))
+		return fault_set(why, FAULT_CLIENT, "%s is the owner", who);
+	return true;
+}
+
+bool user_sharing_check(const struct user_sharing *s, const char *who, struct fault *why)
+{
+	who = completed_sharee(s, who);
+	return check_sharee(s, &who, why) && check_not_owner(s, who, why);
+}
+
 static bool has_entry_in_any_folder(const struct user_sharing *s, const char *who)
 {
 	for (size_t i = 0; i < s->folders.count; i++) {
@@ -239,20 +255,20 @@ static void note_shared_rights(struct user_sharing *s, struct folder *folder, co
 	folder->acl = arena_adopt(s->f->arena, &acl);
 }
 
-static bool change_user_sharing(struct user_sharing *s, struct fault *why)
+bool user_sharing_change(struct user_sharing *s, const char *who, const char *access, bool is_only_inbox,
+                         struct fault *why)
 {
 	const struct args *a = s->f->args;
-	const bool is_only_inbox = args_has(a, "--only-inbox");
-	const char *who = completed_sharee(s, a->operands[1]);
 	acl_rights_t rights = 0, inbox_rights;
 
-	(void)acl_rights_parse(a->config, acl_letters_of_word(bytes_of(a->operands[2])), &rights);
+	who = completed_sharee(s, who);
+	(void)acl_rights_parse(a->config, acl_letters_of_word(bytes_of(access)), &rights);
 	if (rights != 0 && !check_sharee(s, &who, why))
 		return false;
 	if (rights == 0 && !check_former_sharee(s, who, why))
 		return false;
-	if (names_same_user(a->config, bytes_of(who), bytes_of(s->owner)))
-		return fault_set(why, FAULT_CLIENT, "%s is the owner", who);
+	if (!check_not_owner(s, who, why))
+		return false;
 	inbox_rights = rights == 0 || is_only_inbox ? rights : rights | ACL_NEW_FOLDERS;
 
 	/* A folder that is created meanwhile either inherits the new entry, or is in the second list. */
@@ -291,13 +307,13 @@ static enum cli_effect effect_of_user_share(const struct args *a)
 
 static bool run_user_share(const struct args *a, struct fault *why)
 {
-	struct user_sharing s = { 0 };
+	struct user_sharing *s = user_sharing_open(a, a->operands[0], why);
 
-	if (!open_user_sharing(&s, a, why))
+	if (s == NULL)
 		return false;
-	if (a->count > 1 && !change_user_sharing(&s, why))
+	if (a->count > 1 && !user_sharing_change(s, a->operands[1], a->operands[2], args_has(a, "--only-inbox"), why))
 		return false;
-	print_user_sharing(&s);
+	user_sharing_print(s);
 	return true;
 }
 

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "account_login.h"
-#include "account_rules.h"
 #include "address.h"
 #include "colleagues.h"
 #include "domain.h"
@@ -12,7 +11,7 @@
 #include "guess_counts.h"
 #include "json_values.h"
 #include "registry_remote.h"
-#include "rules_support.h"
+#include "rules_view.h"
 #include "send_as.h"
 #include "sender_lists.h"
 
@@ -94,35 +93,13 @@ static void print_app_password_count(size_t count, struct printer *out)
 		             count);
 }
 
-json_t *account_summary_copy_rules(struct registry_txn *t, const struct account *a)
+static void print_rules_of(const struct summary *s, struct registry_txn *t, const struct account *a)
 {
-	return json_deep_copy(registry_peek(t, RULES_RECORDS, bytes_of(a->id)));
-}
+	struct rules_view view = { 0 };
 
-bool account_summary_print_forwarding(const json_t *rules, struct printer *out)
-{
-	static const struct table_column columns[] = { { .key = "address" }, { 0 } };
-	const struct forwarding f = forwarding_from_record(rules);
-
-	printer_list(out, "forwarding", columns);
-	for (size_t i = 0; i < f.count; i++) {
-		PRINTER_ROW(out, cell_str(f.addresses[i]));
-		printer_text(out, "forwarding: %s%s\n", f.addresses[i], f.keeps_copy ? "" : ", without a copy");
-	}
-	return f.count > 0;
-}
-
-static void print_forwarding_state(const struct summary *s, const struct account *a, const json_t *rules)
-{
-	struct rules_support support = { .problem_code = NULL };
-	bool is_stopped;
-
-	if (account_summary_print_forwarding(rules, s->out))
-		support = rules_support_forwarding(s->config, a->name, a->server, forwarding_from_record(rules).count);
-	is_stopped = rules_support_is_forbidden(&support);
-	printer_field(s->out, "forwarding_stopped", cell_bool(is_stopped));
-	if (is_stopped)
-		printer_text(s->out, "forwarding is stopped: %s\n", support.problem.what);
+	rules_view_read(&view, t, a->id);
+	rules_view_print(&view, s->config, s->out);
+	rules_view_fini(&view);
 }
 
 bool account_summary_print_deputies(const char *owner, const json_t *names, struct printer *out)
@@ -176,7 +153,7 @@ static bool print_summary(void *arg, struct registry_txn *t, struct fault *why)
 	print_app_password_count(account_summary_count_app_passwords(t, &a), s->out);
 	account_summary_print_factors(account_summary_count_factors(t, s->config, &a), s->out);
 	print_guesses(s, t);
-	print_forwarding_state(s, &a, registry_peek(t, RULES_RECORDS, bytes_of(a.id)));
+	print_rules_of(s, t, &a);
 	print_deputies_of(s, t, &a);
 	printer_list(s->out, "aliases", alias_columns);
 	aliases_of_account(t, bytes_of(a.id), print_alias, s);

@@ -14,13 +14,10 @@ void account_summary_print_factors(size_t count, struct printer *out);
 
 size_t account_summary_count_app_passwords(struct registry_txn *t, const struct account *a);
 
-/* A's record of account_rules.h, which the caller owns; NULL if there is none. */
-json_t *account_summary_copy_rules(struct registry_txn *t, const struct account *a);
-/* Print the list "forwarding" of RULES, which may be NULL. Returns whether it has an address. */
-bool account_summary_print_forwarding(const json_t *rules, struct printer *out);
-/* The same for the member "send_as", with the NAMES that send_as_names() has returned for OWNER. */
+/* Print the member "send_as", with the NAMES that send_as_names() has returned for OWNER. Returns whether it has any.
+ */
 bool account_summary_print_deputies(const char *owner, const json_t *names, struct printer *out);
-/* The same for the list "senders". Each line of text begins with LABEL. */
+/* The same for the list "senders" of RULES, which may be NULL. Each line of text begins with LABEL. */
 bool account_summary_print_senders(const json_t *rules, const char *label, struct printer *out);
 
 #endif

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "account_login.h"
-#include "account_summary.h"
 #include "app_password.h"
 #include "clock.h"
 #include "cmd_session.h"
@@ -11,8 +10,8 @@
 #include "confirmation.h"
 #include "domain.h"
 #include "registry_remote.h"
+#include "rules_view.h"
 #include "user_access.h"
-#include "web_session.h"
 #include "words.h"
 
 struct access_change {
@@ -21,7 +20,7 @@ struct access_change {
 	bool disables;
 	struct app_password password;
 	bool is_held, is_suspended; /* results */
-	json_t *rules;              /* likewise */
+	struct rules_view view;     /* likewise */
 };
 
 static bool set_disabled(void *arg, struct registry_txn *t, struct fault *why)
@@ -35,12 +34,21 @@ static bool set_disabled(void *arg, struct registry_txn *t, struct fault *why)
 	c->is_suspended = !domain_check_active(t, bytes_of(a.name), NULL);
 	if (!c->disables && account_is_locked(&a))
 		return fault_set(why, FAULT_CLIENT, "%s is locked; `roost user unlock` sets a new password", a.name);
-	if (c->disables) {
-		web_session_end_all(t, a.name); /* for frontends of earlier releases */
-		c->rules = account_is_locked(&a) ? NULL : command_keep_json(c->args, account_summary_copy_rules(t, &a));
-	}
-	account_set_disabled(t, &a, c->disables);
+	if (c->disables)
+		user_access_disable(t, &a);
+	else
+		account_set_disabled(t, &a, false);
+	rules_view_read(&c->view, t, a.id);
 	return true;
+}
+
+/* After a success, the caller frees c->view. */
+static bool change_disabled(struct access_change *c, struct fault *why)
+{
+	if (user_access_change(&c->user, set_disabled, c, why))
+		return true;
+	rules_view_fini(&c->view);
+	return false;
 }
 
 static int run_user_disable(const struct args *a)
@@ -51,17 +59,15 @@ static int run_user_disable(const struct args *a)
 	struct fault why;
 	int status;
 
-	if (!user_access_change(&c.user, set_disabled, &c, &why))
+	if (!change_disabled(&c, &why))
 		return command_failed(&why);
 	printer_field(a->out, "user", cell_str(c.user.account_name));
 	printer_field(a->out, "disabled", cell_bool(true));
 	if (!confirmation_has_failed())
 		printer_text(a->out, "%s is disabled, and still receives mail.\n", c.user.account_name);
-	if (account_summary_print_forwarding(c.rules, a->out))
-		printer_text(
-			a->out,
-			"Forwarding is suspended. To pass the mail on, rename the user, and make the address an alias.\n");
 	status = session_end_all(a, c.user.account_name);
+	rules_view_print(&c.view, a->config, a->out);
+	rules_view_fini(&c.view);
 	if (status != 0)
 		(void)fputs("roost user: some sessions may continue; end them with `roost session end`\n", stderr);
 	return status;
@@ -71,11 +77,15 @@ static bool run_user_enable(const struct args *a, struct fault *why)
 {
 	struct access_change c = { .args = a, .user = { .config = a->config, .name = a->operands[0] } };
 
-	if (!user_access_change(&c.user, set_disabled, &c, why))
+	if (!change_disabled(&c, why))
 		return false;
 	printer_field(a->out, "user", cell_str(c.user.account_name));
 	printer_field(a->out, "disabled", cell_bool(false));
 	printer_text(a->out, "%s is enabled.\n", c.user.account_name);
+	rules_view_print(&c.view, a->config, a->out);
+	if (forwarding_from_record(c.view.rules).count > 0 || vacation_from_record(c.view.rules).is_enabled)
+		printer_text(a->out, "To end these, run `roost user forward` and `roost user vacation` with --off.\n");
+	rules_view_fini(&c.view);
 	if (c.is_suspended)
 		(void)fputs("The domain is suspended, so the user cannot log in until `roost domain resume`.\n",
 		            stderr);
@@ -224,8 +234,9 @@ const struct cli_command roost_user_disable = {
 	.summary = "Refuse a user's logins, but keep delivering their mail",
 	.operands = "NAME",
 	.description = "Refuses the user's logins with any password, token or certificate, and ends and lists their "
-	               "sessions. Administrators can still act as the user. Their scripts still file mail, but nothing is "
-	               "forwarded or answered.",
+	               "sessions. Administrators can still act as the user. Their scripts still file mail, but "
+	               "their forwarding, redirects and replies are paused. Forwarding or a reply that you set afterwards "
+	               "is in force; `roost user leave` does it all in one step.",
 	.example = "roost user disable fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
@@ -237,7 +248,10 @@ const struct cli_command roost_user_enable = {
 	.name = "user enable",
 	.summary = "Allow a user's logins again",
 	.operands = "NAME",
-	.description = "Undoes `roost user disable`. The sessions and API tokens that it has ended stay invalid.",
+	.description = "Undoes `roost user disable`. The sessions and API tokens that it has ended stay invalid.\n"
+	               "\n"
+	               "What was paused is in force again. Forwarding, a reply and shares that an administrator has set "
+	               "meanwhile stay, as if the user had set them. The command shows the forwarding and the reply.",
 	.example = "roost user enable fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,

@@ -6,7 +6,6 @@
 
 #include "account_history.h"
 #include "account_login.h"
-#include "account_rules.h"
 #include "account_summary.h"
 #include "api_token.h"
 #include "app_password.h"
@@ -19,7 +18,7 @@
 #include "password_hash.h"
 #include "password_prompt.h"
 #include "queue_hosts.h"
-#include "rules_support.h"
+#include "rules_view.h"
 #include "send_as.h"
 #include "site_accounts.h"
 #include "source_account.h"
@@ -37,7 +36,8 @@ struct account_locking {
 	struct registry_txn *t;
 	const char *id;
 	char server[REGISTRY_MAX_KEY + 1];
-	json_t *rules, *deputies; /* owned; may be NULL */
+	struct rules_view view;
+	json_t *deputies; /* owned; may be NULL */
 	bool has_revoked_password, is_disabled;
 	size_t app_passwords, tokens, factors;
 	struct buffer former_names, reused_names; /* lines */
@@ -48,8 +48,7 @@ static bool find_locked_user(struct account_locking *l, struct registry_txn *t, 
 	if (!user_access_find(t, &l->user, a, why))
 		return false;
 	(void)snprintf(l->server, sizeof(l->server), "%s", a->state == ACCOUNT_ACTIVE ? a->server : "");
-	json_decref(l->rules);
-	l->rules = account_summary_copy_rules(t, a);
+	rules_view_read(&l->view, t, a->id);
 	json_decref(l->deputies);
 	l->deputies = send_as_names(t, l->user.config, a);
 	buffer_clear(&l->replaced);
@@ -75,7 +74,7 @@ static bool show_scripts(const struct args *a, const struct account_locking *l, 
 static int end_locking(struct account_locking *l, int status)
 {
 	json_decref(l->deputies);
-	json_decref(l->rules);
+	rules_view_fini(&l->view);
 	buffer_fini(&l->hash);
 	buffer_fini(&l->replaced);
 	buffer_fini(&l->former_names);
@@ -129,6 +128,7 @@ static bool store_lock(void *arg, struct registry_txn *t, struct fault *why)
 	buffer_clear(&l->reused_names);
 	history_former_names(t, l->user.config, &a, &l->former_names, &l->reused_names);
 	account_lock(t, &a);
+	rules_view_read(&l->view, t, a.id);
 	return true;
 }
 
@@ -231,8 +231,8 @@ static int complete_lock(const struct args *a, const struct account_locking *l)
 
 	hold_queued_mail(a->out, l, &problems);
 	account_summary_print_factors(l->factors, a->out);
-	(void)account_summary_print_forwarding(l->rules, a->out);
-	(void)account_summary_print_senders(l->rules, "senders: ", a->out);
+	rules_view_print_forwarding(&l->view, a->out);
+	(void)account_summary_print_senders(l->view.rules, "senders: ", a->out);
 	(void)account_summary_print_deputies(user, l->deputies, a->out);
 	check_lock_in_cluster(l, &problems);
 	if (!show_scripts(a, l, &why))
@@ -306,6 +306,7 @@ static bool store_unlock(void *arg, struct registry_txn *t, struct fault *why)
 	l->is_disabled = json_get_flag(a.record, "stays_disabled");
 	account_confirm_login(t, &a);
 	account_unlock(t, &a, (uint64_t)clock_wall_s());
+	rules_view_read(&l->view, t, a.id);
 	return true;
 }
 
@@ -321,9 +322,9 @@ static bool check_no_rules_resume(const struct account_locking *l, struct fault 
 {
 	bool has_script = false;
 
-	if (forwarding_from_record(l->rules).count > 0)
+	if (forwarding_from_record(l->view.rules).count > 0)
 		return refuse_unlock(l, "forwarding", "user forward NAME --off", why);
-	if (vacation_from_record(l->rules).is_enabled)
+	if (vacation_from_record(l->view.rules).is_enabled)
 		return refuse_unlock(l, "an out-of-office reply", "user vacation NAME --off", why);
 	if (json_array_size(l->deputies) > 0)
 		return refuse_unlock(l, "a deputy", "user send-as NAME --remove DEPUTY", why);
@@ -356,9 +357,10 @@ static int run_user_unlock(const struct args *a)
 	printer_field(a->out, "user", cell_str(l.user.account_name));
 	printer_field(a->out, "locked", cell_bool(false));
 	printer_field(a->out, "disabled", cell_bool(l.is_disabled));
-	printer_text(a->out, "%s is unlocked%s. Their forwarding and scripts apply again.\n", l.user.account_name,
-	             l.is_disabled ? ", but stays disabled" : "");
-	(void)account_summary_print_forwarding(l.rules, a->out);
+	printer_text(a->out, "%s is unlocked%s.\n", l.user.account_name, l.is_disabled ? ", but stays disabled" : "");
+	if (l.view.pause.cause == PAUSE_NONE)
+		printer_text(a->out, "Their forwarding and scripts apply again.\n");
+	rules_view_print_forwarding(&l.view, a->out);
 	(void)account_summary_print_deputies(l.user.account_name, l.deputies, a->out);
 	if (!show_scripts(a, &l, &why))
 		(void)fprintf(stderr, "warning: %s\n", why.what);

@@ -5,9 +5,11 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "account_rules.h"
 #include "http_get.h"
 #include "masters.h"
 #include "names.h"
+#include "sieve.h"
 
 #define STATUS_TIMEOUT_MS 1000
 
@@ -125,6 +127,30 @@ struct rules_support rules_support_forwarding(const struct config *config, const
 		                s.max_addresses);
 	s.problem_code = "forbidden";
 	return s;
+}
+
+bool rules_support_check_addresses(const char *const *addresses, size_t count, struct fault *why)
+{
+	if (count > MAX_FORWARD_ADDRESSES)
+		return fault_set(why, FAULT_CLIENT, "mail can be forwarded to at most %d addresses",
+		                 MAX_FORWARD_ADDRESSES);
+	for (size_t i = 0; i < count; i++) {
+		if (!sieve_is_address(bytes_of(addresses[i])))
+			return fault_set(why, FAULT_CLIENT, "address %zu is not of the form name@domain", i + 1);
+		for (size_t earlier = 0; earlier < i; earlier++) {
+			if (bytes_equal_nocase_str(bytes_of(addresses[i]), addresses[earlier]))
+				return fault_set(why, FAULT_CLIENT, "address %zu repeats address %zu", i + 1,
+				                 earlier + 1);
+		}
+	}
+	return true;
+}
+
+bool rules_support_is_uncertain(const struct rules_support *s)
+{
+	const struct bytes code = bytes_of(s->problem_code);
+
+	return bytes_equal_str(code, "unreachable") || bytes_equal_str(code, "old_server");
 }
 
 bool rules_support_is_forbidden(const struct rules_support *s)

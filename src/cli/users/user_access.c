@@ -3,9 +3,11 @@
 
 #include <stdio.h>
 
+#include "account_login.h"
 #include "names.h"
 #include "registry_remote.h"
 #include "user_logins.h"
+#include "web_session.h"
 
 bool user_access_change(struct accessed_user *u, registry_update_fn *fn, void *arg, struct fault *why)
 {
@@ -24,4 +26,10 @@ bool user_access_find(struct registry_txn *t, struct accessed_user *u, struct ac
 	if (ok)
 		(void)snprintf(u->account_name, sizeof(u->account_name), "%s", account_r->name);
 	return ok;
+}
+
+void user_access_disable(struct registry_txn *t, const struct account *a)
+{
+	web_session_end_all(t, a->name); /* for frontends of earlier releases */
+	account_set_disabled(t, a, true);
 }

@@ -18,5 +18,7 @@ struct accessed_user {
 bool user_access_change(struct accessed_user *u, registry_update_fn *fn, void *arg, struct fault *why);
 /* For FN: U's account. It is created for a user of users_file who has none yet. False with WHY. */
 bool user_access_find(struct registry_txn *t, struct accessed_user *u, struct account *account_r, struct fault *why);
+/* For FN: disable A, and end its browsers' sessions, its tokens and its subscriptions. */
+void user_access_disable(struct registry_txn *t, const struct account *a);
 
 #endif

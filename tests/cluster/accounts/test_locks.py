@@ -88,7 +88,7 @@ def test_a_lock_revokes_and_suspends_what_an_intruder_has_left(m, s):
     with contextlib.closing(Raw(m.front.imap).login(name)) as imap:
         result = m.roost("user", "lock", name, "--json").json()
         assert imap.line().startswith("* BYE")
-    assert (result["password_revoked"], result["app_passwords_revoked"], result["forwarding"]) == (True, 1, [{"address": "thief@example.net"}])
+    assert (result["password_revoked"], result["app_passwords_revoked"], result["forwarding"]) == (True, 1, [{"address": "thief@example.net", "paused": True}])
     assert result["scripts"] == [{"name": "main", "active": True, "text": script}]
     assert not can_log_in(m, name, PASSWORD) and browser.request("GET", "/account").status == 401
     assert "is locked" in m.roost("user", "enable", name, status=1)
@@ -147,7 +147,7 @@ def test_waiting_mail_is_not_sent_during_a_lock_or_after_it(m, s):
 def test_a_login_in_users_file_is_replaced_and_a_disabled_user_stays_disabled(m, s):
     name = s.user.name
     m.roost("user", "forward", name, "private@example.net")
-    assert "Forwarding is suspended" in m.roost("user", "disable", name)
+    assert "private@example.net, paused" in m.roost("user", "disable", name)
     assert "password: kept outside the cluster" in m.roost("user", "lock", name)
     assert m.roost("user", "unlock", name, "--keep-rules", "--json", text=NEW + "\n").json()["disabled"] and not can_log_in(m, name, NEW)
     m.roost("user", "enable", name)

@@ -146,6 +146,7 @@ def test_a_domains_administrator_cannot_reach_their_data_in_the_api(site):
     for request in [*(("GET", f"{user}/{part}") for part in ("deleted-messages", "deleted-folders", "deleted-items", "calendars", "address-books")),
                     ("PUT", user + "/forwarding", {"addresses": ["boss@one.example"]}), ("PUT", user + "/scripts/x", {"text": "keep;"}),
                     ("PATCH", user + "/quota", {"quota": "1M"}), ("POST", user + "/reset-link"), ("POST", user + "/lock"), ("POST", user + "/purge"),
+                    ("POST", user + "/leave"),
                     ("DELETE", user + "/sessions"), ("DELETE", user + "/factors/any"), ("PUT", user + "/senders/boss@one.example", {"action": "allow"}),
                     ("PUT", f"/folders/user%2F{name}/rights/boss@one.example", {"rights": "read"})]:
         site.one.refused(403, *request)

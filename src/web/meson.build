@@ -31,6 +31,7 @@ web_files = files(
   'console/hosts.js',
   'console/index.html',
   'console/jobs.js',
+  'console/leaver.js',
   'console/mail-path.js',
   'console/main.js',
   'console/parts.js',

@@ -6,7 +6,7 @@ import { h } from "../shared/dom.js";
 import { checkbox, field } from "../shared/form.js";
 import { count, number } from "../shared/format.js";
 import { loaded } from "../shared/load.js";
-import { facts, quiet } from "../shared/widgets.js";
+import { badge, facts, quiet } from "../shared/widgets.js";
 import { change, newPasswordField, rowButton } from "./parts.js";
 
 function lockReport(result) {
@@ -15,7 +15,7 @@ function lockReport(result) {
 		["Password", result.password_revoked ? "Revoked" : "Kept outside the cluster. Change it there."],
 		["Also revoked", `${count(result.app_passwords_revoked, "application password")} and ${count(result.tokens_revoked, "token")}`],
 		["Held in the queue", [count(result.messages_held, "message"), result.queue_notice && h("p", result.queue_notice)]],
-		["Forwarding", result.forwarding.map(({ address }) => address).join(", ") || quiet("Off")],
+		["Forwarding", result.forwarding.length > 0 ? [badge("warning", "Paused"), " ", result.forwarding.map(({ address }) => address).join(", ")] : quiet("Off")],
 		["Scripts", result.scripts?.map(({ name }) => name).join(", ") || quiet("None")],
 	]), active && [h("p", "The active script:"), h("pre", active.text)]];
 }

@@ -8,7 +8,7 @@ import { pagedList } from "../shared/list.js";
 import { loaded } from "../shared/load.js";
 import { notify } from "../shared/notice.js";
 import { SENDERS_HELP, sendersView } from "../shared/senders.js";
-import { badge, button, card, facts, quiet, state } from "../shared/widgets.js";
+import { badge, banner, button, card, facts, quiet, state } from "../shared/widgets.js";
 import { change, rowButton, watchPage } from "./parts.js";
 import { userTabs } from "./user-tabs.js";
 
@@ -63,12 +63,17 @@ function deleteScript(user, { name }, after) {
 	});
 }
 
-export function editReply(user, { enabled, subject, text, start, end }, after) {
+const acceptsResume = ({ pause_code }) => pause_code?.startsWith("disabled");
+const RESUME_HINT = "It was set before the user was disabled, perhaps by an intruder.";
+
+export function editReply(user, reply, after) {
+	const { enabled, paused, subject, text, start, end } = reply;
 	return change({
 		title: "Out-of-office reply",
 		fields: [checkbox("Send the reply", "enabled", { checked: enabled }), field("Subject", "subject", { value: subject }),
 			textArea("Message", "text", { value: text }),
-			(start || end) && checkbox("Keep the dates that the user has set", "keepsDates", { checked: !end || new Date(end) > new Date() })],
+			(start || end) && checkbox("Keep the dates that the user has set", "keepsDates", { checked: !paused && (!end || new Date(end) > new Date()) }),
+			paused && acceptsResume(reply) && checkbox("Resume the paused reply", "resume", { hint: RESUME_HINT + " A new message is sent in any case." })],
 		action: "Save",
 		submit: ({ keepsDates, ...values }) => put(path`/users/${user}/vacation`, { ...values, start: keepsDates ? start : null, end: keepsDates ? end : null }),
 		done: "The reply was saved.",
@@ -76,11 +81,13 @@ export function editReply(user, { enabled, subject, text, start, end }, after) {
 	});
 }
 
-function editForwarding(user, { addresses, keep_copy }, after) {
+function editForwarding(user, forwarding, after) {
+	const { addresses, paused_addresses, keep_copy } = forwarding;
 	return change({
 		title: "Forwarding",
 		fields: [textArea("Forward to", "addresses", { value: addresses.join("\n"), rows: 3, hint: "One address in each line. Leave it empty to stop forwarding." }),
-			checkbox("Keep a copy", "keep_copy", { checked: keep_copy || !addresses.length })],
+			checkbox("Keep a copy", "keep_copy", { checked: keep_copy || !addresses.length }),
+			paused_addresses.length > 0 && acceptsResume(forwarding) && checkbox("Resume the paused forwarding", "resume", { hint: RESUME_HINT + " New addresses get mail in any case." })],
 		action: "Save",
 		submit: values => put(path`/users/${user}/forwarding`, { ...values, addresses: listOf(values.addresses) }),
 		done: "The forwarding was saved.",
@@ -88,22 +95,44 @@ function editForwarding(user, { addresses, keep_copy }, after) {
 	});
 }
 
-export function describeReply({ enabled, active, start, end, problem }) {
-	return !enabled ? quiet("Off") : [active ? "On" : "Not being sent now", start && [", from ", time(start)], end && [", until ", time(end)],
+const pausedBecause = (pause, ...subject) => [badge("warning", "Paused"), " ", subject, quiet(`because ${pause}`)];
+
+export function describeReply({ enabled, active, paused, pause, start, end, problem }) {
+	if (!enabled)
+		return quiet("Off");
+	if (paused)
+		return pausedBecause(pause);
+	return [active ? "On" : "Not being sent now", start && [", from ", time(start)], end && [", until ", time(end)],
 		problem && h("p", state("warning", problem))];
 }
 
-function describeForwarding({ addresses, keep_copy, problem }) {
-	return !addresses.length ? quiet("Off") : [addresses.join(", "), quiet(keep_copy ? ", and a copy is kept" : ", and no copy is kept"),
-		problem && h("p", state("warning", problem))];
+// A copy is kept while any address is paused.
+function describeForwarding({ addresses, paused_addresses, pause, keep_copy, problem, problem_code }) {
+	const others = addresses.filter(address => !paused_addresses.includes(address));
+	const hasPaused = paused_addresses.length > 0;
+	const isStopped = problem && !["unreachable", "old_server"].includes(problem_code);
+
+	if (addresses.length === 0)
+		return quiet("Off");
+	return [
+		others.length > 0 && h("p", isStopped && [badge("warning", "Stopped"), " "], others.join(", "),
+			!isStopped && quiet(keep_copy || hasPaused ? ", and a copy is kept" : ", and no copy is kept")),
+		hasPaused && h("p", pausedBecause(pause, paused_addresses.join(", "), ", ")),
+		problem && h("p", state("warning", problem)),
+	];
+}
+
+function pauseBanner(setting) {
+	const rest = acceptsResume(setting) ? "An address or a message that you set here now is in force." : "Nothing that you set here is sent for now.";
+	return setting.pause && banner("notice", `The user's own forwarding and replies, also those of their script, are paused because ${setting.pause}. ${rest}`);
 }
 
 function settingsCard(user) {
 	const fetch = () => Promise.all([get(path`/users/${user}/vacation`), get(path`/users/${user}/forwarding`)]);
-	return card("Reply and forwarding", {}, loaded(fetch, ([reply, forwarding], reload) => facts([
+	return card("Reply and forwarding", {}, loaded(fetch, ([reply, forwarding], reload) => [pauseBanner(forwarding), facts([
 		["Out of office", describeReply(reply), rowButton("Change", "the reply", () => editReply(user, reply, reload))],
 		["Forwarding", describeForwarding(forwarding), rowButton("Change", "the forwarding", () => editForwarding(user, forwarding, reload))],
-	])));
+	])]));
 }
 
 export function userFiltersPage({ names: [user] }) {

@@ -7,6 +7,7 @@ import { size, time } from "../shared/format.js";
 import { loaded } from "../shared/load.js";
 import { badge, banner, button, card, facts, quiet, usage } from "../shared/widgets.js";
 import { createAlias, hiddenRow } from "./aliases.js";
+import { enableUser, leaveUser } from "./leaver.js";
 import { change, commas, go, link, newPasswordField, parseSize, qualified, rowButton, serverField, showJob, sizeField } from "./parts.js";
 import { resetLinkRow } from "./reset-link.js";
 import { toggleRoom } from "./rooms.js";
@@ -51,15 +52,14 @@ function setQuota(user, reload) {
 	});
 }
 
-function setDisabled(user, reload) {
-	const action = user.disabled ? "Enable" : "Disable";
+function disableUser(user, reload) {
 	return change({
-		title: `${action} ${user.name}?`,
-		text: user.disabled ? "The user can log in again." : "The user is disconnected and cannot log in. Mail is still delivered, but it is not forwarded or answered.",
-		action,
-		danger: !user.disabled,
-		submit: () => save(user, { disabled: !user.disabled }),
-		done: `${user.name} is ${user.disabled ? "enabled" : "disabled"}.`,
+		title: `Disable ${user.name}?`,
+		text: "The user is disconnected and cannot log in. Mail is still delivered. Their forwarding and replies are paused, but those that you set afterwards apply.",
+		action: "Disable",
+		danger: true,
+		submit: () => save(user, { disabled: true }),
+		done: `${user.name} is disabled.`,
 		after: reload,
 	});
 }
@@ -134,7 +134,7 @@ function loginCard(user, caller, reload) {
 		resetLinkRow(user),
 		["State", badges.length ? badges : badge("ok", "Active"), [user.held && rowButton("Release", "the user", () => release(user, reload)),
 			user.locked ? rowButton("Unlock", "the user", () => unlockUser(user, reload))
-				: rowButton(user.disabled ? "Enable" : "Disable", "the user", () => setDisabled(user, reload))]],
+				: rowButton(user.disabled ? "Enable" : "Disable", "the user", () => (user.disabled ? enableUser : disableUser)(user, reload))]],
 		...user.wrong_passwords ? [["Wrong passwords", `${user.wrong_passwords} from new addresses in the last hour`]] : [],
 		["Room", user.room ? "Accepts invitations while it is free" : quiet("No"), rowButton("Change", "the use as a room", () => toggleRoom(user, reload))],
 		hiddenRow(path`/users/${user.name}`, user.hidden, reload),
@@ -158,7 +158,8 @@ export function userPage({ caller, names: [name] }) {
 	return [userTabs(name, ""), loaded(() => get(path`/users/${name}`), (user, reload) => [
 		user.problem && banner("warning", user.problem),
 		h("div.columns", loginCard(user, caller, reload), mailCard(user, caller, reload)),
-		h("div.actions", button(user.locked ? "Repeat the lock" : "Lock stolen account", () => lockUser(user, reload), { kind: "danger" }),
+		h("div.actions", button("User is leaving", () => leaveUser(user, reload), { kind: "danger" }),
+			button(user.locked ? "Repeat the lock" : "Lock stolen account", () => lockUser(user, reload), { kind: "danger" }),
 			button("Delete user", () => deleteUser(user), { kind: "danger" })),
 	])];
 }

@@ -84,3 +84,28 @@ def test_a_mistake_in_a_new_team_is_corrected_in_its_dialog(m, driver):
     assert ask(m, "user", "vacation", "desk")["enabled"]
     assert "Other Users/desk" in subscriptions(m, "mary")
     page.assert_clean()
+
+
+def test_a_folders_page_gives_advice_that_can_be_followed(m, driver):
+    m.roost("folder", "create", "Sales@firm.example", "--murder", m.dir)
+    page = Page(driver, f"http://{m.info['frontends'][0]['api']}/")
+    page.forget_cookies()
+    page.log_in("admin", ADMIN)
+    page.click("Shared folders")
+    page.click("Sales@firm.example")
+    page.click("Share the folder")
+    for who, advice in ("fred", "write the user as NAME@DOMAIN"), ("later@firm.example", "`force` accepts any name"):
+        page.fill({"With": who})
+        page.click("Share")
+        page.wait_text("dialog [role=alert]", advice)
+    page.click("Force")
+    page.click("Share")
+    page.wait_text("tbody", "later@firm.example")
+    page.click("Change the read state")
+    page.click("Share the read state")
+    page.click("Save")
+    page.wait_text("main", "Shared by all")
+    page.look("folder")
+    page.click("New team mailbox")
+    page.wait_text("dialog", "@firm.example is added")
+    page.assert_clean()

@@ -80,7 +80,7 @@ static bool check_identifier(struct acl_command *c, struct fault *why)
 	if (c->state != GRANTEE_UNKNOWN || grantee_is_group(c->who) || args_has(c->f->args, "--force"))
 		return true;
 	return fault_set(why, FAULT_CLIENT,
-	                 "there is no user %s; a group is written group:NAME, and --force accepts any name", c->who);
+	                 "there is no user %s; a group is written group:NAME; --force accepts any name", c->who);
 }
 
 /* Without `crossdomains`, users see only the folders of their own domain. */
@@ -97,9 +97,10 @@ static bool check_same_domain(struct acl_command *c, struct bytes folder, struct
 		       fault_set(why, FAULT_CLIENT, "%s is in a domain, so write the user as %s@DOMAIN",
 		                 folder_display(c->f, folder), c->who);
 	return fault_set(why, FAULT_CLIENT,
-	                 "%s cannot see %s, which is in another domain; %s--force sets the rights anyway", c->who,
+	                 "%s cannot see %s, which is in another domain; %s; --force sets the rights anyway", c->who,
 	                 folder_display(c->f, folder),
-	                 strchr(c->who, '@') == NULL ? "write the user as NAME@DOMAIN, or " : "");
+	                 strchr(c->who, '@') == NULL ? "write the user as NAME@DOMAIN"
+	                                             : "share a folder of their own domain instead");
 }
 
 /* Sets c->who, and *SIGN_R to the prefix of the entry. */

@@ -9,6 +9,7 @@ import { readStateRow } from "../shared/sharing.js";
 import { rememberQuery } from "../shared/shell.js";
 import { badge, button, card, facts, heading } from "../shared/widgets.js";
 import { addButton, change, go, link, qualified, rowButton } from "./parts.js";
+import { createTeamMailbox } from "./team.js";
 
 const PRESETS = { read: "Read", post: "Read and post", write: "Read and write", all: "All rights" };
 
@@ -56,7 +57,8 @@ function rightsCard(folder, caller) {
 	const grant = () => change({
 		title: `Share ${folder.name}`,
 		fields: [field("With", "who", { required: true, hint: "A user, group:NAME, or anyone. Their previous rights are replaced." }),
-			select("Rights", "rights", Object.entries(PRESETS)), subfolders()],
+			select("Rights", "rights", Object.entries(PRESETS)), subfolders(),
+			caller.role === "admin" && checkbox("Force", "force", { hint: "Accept a user who does not exist yet, or who cannot see the folders of this domain." })],
 		action: "Share",
 		submit: ({ who, ...values }) => put(route + path`/${who === "anyone" ? who : qualified(who, caller)}`, values),
 		done: "The rights were set.",
@@ -82,12 +84,21 @@ function rightsCard(folder, caller) {
 	return card("Rights", { actions: rowButton("Share", "the folder", grant) }, list);
 }
 
-function readStateCard({ name }) {
-	const route = path`/folders/${name}/read-state`;
-	return card("Reading", {}, loaded(() => get(route), (setting, reload) => facts([readStateRow(route, setting, reload)])));
+// A reply needs a sender, so only a mailbox has one.
+function replyRow({ name }, caller) {
+	const [, owner, domain] = /^user\/([^/@]+)[^@]*(@.*)?$/.exec(name) ?? [];
+	if (owner)
+		return ["Automatic reply", link(path`/users/${owner + (domain ?? "")}/sharing`, "Set it for the folder's owner")];
+	return ["Automatic reply", "A shared folder sends none. A team mailbox has an address, one read state and a reply, and its members can answer from it.",
+		button("New team mailbox", () => createTeamMailbox(caller, name.split("@")[1]), { kind: "small" })];
+}
+
+function teamworkCard(folder, caller) {
+	const route = path`/folders/${folder.name}/read-state`;
+	return card("Working together", {}, loaded(() => get(route), (setting, reload) => facts([readStateRow(route, setting, reload), replyRow(folder, caller)])));
 }
 
 export function folderPage({ caller, names: [name] }) {
 	return [heading(name, { parent: link("/folders", "All shared folders") }), loaded(() => get(path`/folders/${name}`), folder =>
-		[rightsCard(folder, caller), readStateCard(folder), !folder.name.startsWith("user/") && h("div.actions", button("Delete folder", () => deleteFolder(folder), { kind: "danger" }))])];
+		[rightsCard(folder, caller), teamworkCard(folder, caller), !folder.name.startsWith("user/") && h("div.actions", button("Delete folder", () => deleteFolder(folder), { kind: "danger" }))])];
 }

@@ -182,8 +182,8 @@ def test_a_retry_accepts_the_work_of_an_attempt_that_has_failed(site, admin):
 
 def test_errors_name_inputs_instead_of_options(site, admin):
     path = "/folders/Sales@one.example/rights/nobody@one.example"
-    assert admin.refused(422, "PUT", path, {"rights": "read"}).endswith("and `force` accepts any name")
-    assert site.one.refused(422, "PUT", path, {"rights": "read"}) == "there is no user nobody@one.example"
+    assert admin.refused(422, "PUT", path, {"rights": "read"}).endswith("; `force` accepts any name")
+    assert site.one.refused(422, "PUT", path, {"rights": "read"}) == "there is no user nobody@one.example; a group is written group:NAME"
     assert site.one.refused(409, "POST", "/users", {"name": "info@one.example"}) == "info@one.example is an alias"
     assert "local@domain" in site.one.refused(422, "POST", "/aliases/info@one.example/targets", {"forwards": ["x"]})
 

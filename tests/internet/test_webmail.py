@@ -66,6 +66,7 @@ def test_a_wrong_password_counts_against_the_browsers_address(site):
     assert not browser.log_in("walter", "mistyped") and browser.log_in("walter@example.org")
     assert wait_for(lambda: refused_logins(site, "walter"), "the log line") == [("imap", "192.0.2.122", "1")]
     assert 'href="/account/"' in browser.request("_task=settings").text
+    assert 'href="/account/#/senders"' in browser.request("_task=settings&_action=plugin.managesieve").text
 
 
 def test_privileged_networks_apply_to_the_browsers_address(site):

@@ -17,6 +17,8 @@ const PROBLEMS = {
 	unreachable: "Your mailbox cannot be reached right now. Please try again later.",
 };
 
+const spamNote = () => ["Spam is not forwarded, and your filters do not run on it. To keep somebody's mail out of Junk, ", h("a", { href: "#/senders" }, "allow the sender"), "."];
+
 function problemOf({ problem_code, max_addresses }) {
 	return problem_code === "forbidden" && max_addresses > 0 ? `Your provider limits the number of addresses to ${max_addresses}.` : PROBLEMS[problem_code];
 }
@@ -119,12 +121,12 @@ function forwardingBody({ enabled, addresses, keep_copy }) {
 }
 
 export function showForwarding() {
-	return [heading("Forwarding", { about: "Send new mail on to another address. Mail in your spam folder is not forwarded." }), settingView({
+	return [heading("Forwarding", { about: ["Send new mail on to another address. ", spamNote()] }), settingView({
 		route: "/account/forwarding", isOn: setting => setting.addresses.length > 0, summarize: forwardingSummary,
 		switchLabel: "Forward my mail", fields: forwardingFields, bodyOf: forwardingBody,
 	})];
 }
 
 export function showSenders() {
-	return [heading("Senders", { about: SENDERS_HELP }), card(null, {}, sendersView("/account/senders"))];
+	return [heading("Senders", { about: [SENDERS_HELP, " Your filters do not run on spam, so make exceptions here."] }), card(null, {}, sendersView("/account/senders"))];
 }

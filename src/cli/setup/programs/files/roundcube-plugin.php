@@ -23,6 +23,7 @@ class roost extends rcube_plugin
         $this->add_hook('login_after', [$this, 'remember_address']);
         $this->add_hook('ready', [$this, 'check_new_address']);
         $this->add_hook('settings_actions', [$this, 'link_account_page']);
+        $this->add_hook('template_object_filterslist', [$this, 'link_allowed_senders']);
         new roost_send_as($this);
         new roost_data($this);
     }
@@ -153,6 +154,16 @@ class roost extends rcube_plugin
             $_SESSION['user_id'] = $user->ID;
         }
         return (bool) $user;
+    }
+
+    // Users put their exceptions for spam on the page of filters, where they have no effect.
+    public function link_allowed_senders($args)
+    {
+        $link = html::a(['href' => '/account/#/senders', 'target' => '_blank'], 'allow the sender');
+        $hint = "Filters do not run on spam. To keep somebody's mail out of Junk, $link.";
+
+        $args['content'] .= html::p(['id' => 'roost-senders', 'class' => 'p-3 m-0'], $hint);
+        return $args;
     }
 
     public function link_account_page($args)

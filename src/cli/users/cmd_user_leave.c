@@ -377,8 +377,8 @@ const struct cli_command roost_user_leave = {
 	               "\n"
 	               "All input is checked before anything is changed. If a later step fails, repeat the command. "
 	               "`roost user enable` allows the user's logins again.",
-	.example = "roost user leave ben --forward anna@example.org --reply 'Ben has left.' --share-with anna",
-	.manual = "users.md",
+	.example = "roost user leave ben --forward anna@example.org --share-with anna\n"
+	           "roost user leave ben --reply 'Ben has left.'",
 	.options = OPTIONS(
 		{ .name = "--forward", .value = "ADDRESS", .flags = OPTION_REPEATS,
 		  .help = "Forward new mail to ADDRESS, instead of the earlier addresses." },

@@ -26,8 +26,8 @@ struct rules_script {
 	const struct sieve_script *script; /* NULL: no rule is in force */
 	struct bytes approval;             /* under which they are (rule_pause.h); empty if the user is enabled */
 };
-/* Make the script for those rules, which lives as long as A. With MUST_KEEP, forwarding keeps a
- * copy in any case. False with WHY: the rules cannot be read or compiled. */
+/* Make the script for those rules, which lives as long as A. With MUST_KEEP, forwarding keeps a copy in any case.
+ * False with WHY: the rules cannot be read or compiled. */
 bool user_rules_script(const struct backend *b, const struct rules_owner *owner, uint64_t now, bool must_keep,
                        struct arena *a, struct rules_script *script_r, struct fault *why);
 

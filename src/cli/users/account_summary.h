@@ -14,8 +14,7 @@ void account_summary_print_factors(size_t count, struct printer *out);
 
 size_t account_summary_count_app_passwords(struct registry_txn *t, const struct account *a);
 
-/* Print the member "send_as", with the NAMES that send_as_names() has returned for OWNER. Returns whether it has any.
- */
+/* Print the member "send_as", with the NAMES that send_as_names() has returned for OWNER. True: it has some. */
 bool account_summary_print_deputies(const char *owner, const json_t *names, struct printer *out);
 /* The same for the list "senders" of RULES, which may be NULL. Each line of text begins with LABEL. */
 bool account_summary_print_senders(const json_t *rules, const char *label, struct printer *out);

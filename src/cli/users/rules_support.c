@@ -136,7 +136,7 @@ bool rules_support_check_addresses(const char *const *addresses, size_t count, s
 		                 MAX_FORWARD_ADDRESSES);
 	for (size_t i = 0; i < count; i++) {
 		if (!sieve_is_address(bytes_of(addresses[i])))
-			return fault_set(why, FAULT_CLIENT, "address %zu is not of the form name@domain", i + 1);
+			return fault_set(why, FAULT_CLIENT, "address %zu is not of the form name@example.org", i + 1);
 		for (size_t earlier = 0; earlier < i; earlier++) {
 			if (bytes_equal_nocase_str(bytes_of(addresses[i]), addresses[earlier]))
 				return fault_set(why, FAULT_CLIENT, "address %zu repeats address %zu", i + 1,

@@ -31,7 +31,7 @@ void rules_view_read(struct rules_view *v, struct registry_txn *t, const char *i
 
 bool rules_view_check_daemons(const struct config *config, struct fault *why)
 {
-	return daemon_features_check(config, NAMING_KNOWS_APPROVALS, "a disabled user's mail is forwarded or answered",
+	return daemon_features_check(config, NAMING_KNOWS_APPROVALS, "a disabled user can have forwarding or a reply",
 	                             why);
 }
 

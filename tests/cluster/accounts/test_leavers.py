@@ -132,7 +132,7 @@ def test_one_task_ends_the_access_and_passes_the_mail_on(m):
     token = api.with_token("users:write")
     for body in {"forward": [HEIR]}, {"reply": "Gone"}, {"share_with": [anna]}:
         token.refused(403, "POST", route, body)
-    for body, problem in [({"forward": ["anna"]}, "name@domain"), ({"forward": [lea]}, "is that of"), ({"reply": " "}, "needs a text"),
+    for body, problem in [({"forward": ["anna"]}, "address 1 is not"), ({"forward": [lea]}, "is that of"), ({"reply": " "}, "needs a text"),
                           ({"share_with": ["anna", "nobody"]}, "no user nobody@"), ({"share_with": ["outsider@example.org"]}, "not in the domain"),
                           ({"share_with": [lea]}, "the owner")]:
         assert problem in api.refused(422, "POST", route, body)

@@ -77,7 +77,8 @@ def test_users_and_administrators_see_the_same_reply_and_forwarding(m):
     own, admin = user_api(m, "bob"), admin_api(m)
     reply = {"enabled": True, "subject": "--off", "text": "Away\n<b>", "start": "2001-01-01T00:00:00Z", "end": "2099-01-01T00:00:00Z"}
     assert own.put("/account/vacation", {**reply, "end": "2099-01-01T01:00:00.000+01:00"}).items() >= reply.items()
-    assert admin.get("/users/bob/vacation") == {**reply, "active": True, "problem": None, "problem_code": None}
+    assert admin.get("/users/bob/vacation") == {**reply, "active": True, "problem": None, "problem_code": None, "paused": False, "pause": None,
+                                                "pause_code": None}
     assert "needs a text" in own.refused(422, "PUT", "/account/vacation", {"enabled": True})
     admin.put("/users/bob/vacation", {"enabled": False})
     assert own.get("/account/vacation").items() >= {"enabled": False, "text": "", "end": None}.items()

@@ -145,7 +145,7 @@ layer_uses = {
   'cli/trace': ['cli/command'],
   'cli/domains': ['cli/move'],
   'cli/sharing': ['cli/domains'],
-  'cli/users': ['cli/domains', 'cli/queue', 'cli/sieve', 'cli/status'],
+  'cli/users': ['cli/sharing', 'cli/queue', 'cli/sieve', 'cli/status'],
   'cli/rules': ['verdict', 'cli/trace', 'cli/users'],
   'cli/site_import': ['cli/users'],
   'cli/servers': ['cli/config', 'cli/domains', 'cli/store'],

@@ -38,7 +38,7 @@ layer_uses = {
   'access/auth': ['base'],
   'access/registry': ['base', 'kv'],
   'access/runner': ['base', 'net', 'registry'],
-  'access/accounts': ['base', 'mime', 'names', 'registry', 'runner'],
+  'access/accounts': ['base', 'mime', 'names', 'net', 'registry', 'runner'],
   'access/groups': ['base', 'names', 'registry', 'accounts', 'channel'],
   'access/grants': ['base', 'names', 'kv'],
   'access/audit': ['base', 'net', 'auth', 'registry', 'runner', 'accounts', 'channel'],

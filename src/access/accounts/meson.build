@@ -19,6 +19,8 @@ layer_sources += files(
   'colleagues.c',
   'confirmed_time.c',
   'crash_records.c',
+  'device.c',
+  'device_network.c',
   'domain.c',
   'domain_admin.c',
   'domain_limits.c',

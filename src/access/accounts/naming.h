@@ -16,6 +16,8 @@
 #define NAMING_KNOWS_ACCESS_RULES "access_rules"
 /* A flag in such a record: the daemon serves the domains' address books. */
 #define NAMING_KNOWS_COLLEAGUES "colleagues"
+/* A flag in such a record: the daemon lets devices send (device.h). */
+#define NAMING_KNOWS_DEVICES "devices"
 /* A flag in such a record: the daemon verifies the hashes of passlib, and CRAM-MD5. */
 #define NAMING_KNOWS_PASSLIB_HASHES "passlib_hashes"
 /* A flag in such a record: the daemon lets deputies send (send_as.h). */

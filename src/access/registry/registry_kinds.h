@@ -27,6 +27,7 @@
 #define CHANGE_RECORDS "change/"         /* by number, in 20 digits */
 #define CLOCK_RECORDS "clock/"           /* "confirmed": the time that an operator has confirmed last */
 #define DAEMON_RECORDS "daemon/"         /* by "SERVER/MEMBER" or "/FRONTEND" */
+#define DEVICE_RECORDS "devices/"        /* by domain (device.h) */
 #define DKIM_RECORDS "dkim/"             /* by domain */
 #define DOMAIN_RECORDS "domain/"         /* by domain in lower case */
 #define EXTERNAL_RECORDS "external/"     /* by "SOURCE/KEY": { "account": id } */

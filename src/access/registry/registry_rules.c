@@ -10,6 +10,7 @@
 
 #define READS_ALL REGISTRY_ALL_MEMBERS
 #define READS_NONE ""
+#define READS_DEVICES "domain_id devices address id networks password_id held max_sent_per_hour"
 #define READS_LOGIN "hash changed app_passwords name protocols created factors id kind factors_since"
 
 #define NO_INDEX { false, "" }
@@ -68,6 +69,9 @@ const struct registry_rules registry_rule_table[] = {
 	  JOURNALED, NO_INDEX, TOMBSTONE_KEPT, OF_SITE },
 	{ DAEMON_RECORDS, NO_SECRETS, READS_ALL, FRONTEND_WRITES_NONE, BACKEND_WRITES_NONE,
 	  NOT_JOURNALED, NO_INDEX, TOMBSTONE_KEPT, OF_SITE },
+	{ DEVICE_RECORDS, "devices.hash", READS_DEVICES, FRONTEND_WRITES_NONE, BACKEND_WRITES_NONE,
+	  JOURNALED, NO_INDEX, TOMBSTONE_KEPT,
+	  { OWNER_DOMAIN, PURGE_KEEPS, NO_PURGE_STEP, EXPIRY_KEEPS, DELETION_BY_NAME } },
 	{ DKIM_RECORDS, NO_SECRETS, "domain_created active waiting retired selector public since", FRONTEND_WRITES_NONE, BACKEND_WRITES_NONE,
 	  JOURNALED, NO_INDEX, TOMBSTONE_KEPT,
 	  { OWNER_DOMAIN, PURGE_KEEPS, NO_PURGE_STEP, EXPIRY_KEEPS, DELETION_BY_NAME } },

@@ -11,6 +11,7 @@
 #include "alloc.h"
 #include "api_token.h"
 #include "clock.h"
+#include "device.h"
 #include "log.h"
 #include "registry_horizon.h"
 #include "registry_survey.h"
@@ -216,6 +217,29 @@ static void add_expired_token(struct offering *o, struct registry_line line)
 	add_edited_record(o, line, record);
 }
 
+/* The same for a domain's devices. */
+static void add_held_devices(struct offering *o, struct registry_line line)
+{
+	json_t *record = json_loadb((const char *)line.value.p, line.value.n, 0, NULL);
+
+	devices_set_held(record, true);
+	line.version++;
+	add_edited_record(o, line, record);
+}
+
+/* LINE is newer than the registry's record. */
+static void add_newer_record(struct offering *o, const struct registry_line *line)
+{
+	const bool is_from_backup = o->is_restored && line->value.n > 0;
+
+	if (is_from_backup && bytes_starts(line->key, BYTES_LIT(TOKEN_RECORDS)))
+		add_expired_token(o, *line);
+	else if (is_from_backup && bytes_starts(line->key, BYTES_LIT(DEVICE_RECORDS)))
+		add_held_devices(o, *line);
+	else
+		registry_batch_add(&o->lines, line);
+}
+
 /* Whether LINE is an account whose login only the backup has. One below the horizon does not come back. */
 static bool has_restored_login(struct store_view *v, struct registry_txn *t, const struct registry_line *line)
 {
@@ -279,11 +303,8 @@ static size_t read_bucket(struct offering *o, struct store_view *v, struct regis
 			add_pending_adoption(o, t);
 		if (o->is_restored && has_restored_login(v, t, &line))
 			add_held_account(o, t, &line);
-		else if (is_new && o->is_restored && bytes_starts(line.key, BYTES_LIT(TOKEN_RECORDS)) &&
-		         line.value.n > 0)
-			add_expired_token(o, line);
 		else if (is_new)
-			registry_batch_add(&o->lines, &line);
+			add_newer_record(o, &line);
 	}
 	view_attributes_end(&it);
 	return count;

@@ -7,6 +7,7 @@
 #include "arena_grow.h"
 #include "change.h"
 #include "command.h"
+#include "device.h"
 #include "domain_content.h"
 #include "domain_usage.h"
 #include "group.h"
@@ -317,6 +318,17 @@ static bool drop_domain_kinds(struct domain_content *c, enum registry_in_deletio
 	return true;
 }
 
+/* Only their record names the records with their counts. */
+static bool drop_domain_devices(void *arg, struct registry_txn *t, struct fault *why)
+{
+	const struct domain_content *c = arg;
+
+	if (!domain_check_unchanged(arg, t, why))
+		return false;
+	devices_remove_all(t, c->domain);
+	return true;
+}
+
 static bool remove_empty_domain(void *arg, struct registry_txn *t, struct fault *why)
 {
 	const struct domain_content *c = arg;
@@ -342,5 +354,6 @@ bool domain_records_erase(struct domain_content *c, struct fault *why)
 bool domain_records_remove(struct domain_content *c, struct fault *why)
 {
 	return drop_domain_kinds(c, DELETION_OF_TOKENS, DELETION_BY_ID, why) &&
+	       registry_remote_run(c->registry, drop_domain_devices, c, why) &&
 	       registry_remote_run(c->registry, remove_empty_domain, c, why);
 }

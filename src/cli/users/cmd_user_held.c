@@ -5,6 +5,7 @@
 #include "account_login.h"
 #include "arena_grow.h"
 #include "command.h"
+#include "device.h"
 #include "record_labels.h"
 #include "registry_remote.h"
 #include "user_logins.h"
@@ -123,6 +124,44 @@ static bool confirm_logins(struct blocked_users *b, struct registry_remote *r, s
 	return true;
 }
 
+static bool collect_held_domain(void *domains, struct bytes domain, const json_t *record)
+{
+	if (devices_are_held(record))
+		(void)json_array_append_new(domains, json_stringn((const char *)domain.p, domain.n));
+	return true;
+}
+
+static bool find_held_domains(void *domains, struct registry_txn *t, struct fault *why)
+{
+	(void)json_array_clear(domains);
+	registry_list(t, DEVICE_RECORDS, BYTES_NONE, BYTES_NONE, collect_held_domain, domains);
+	return true;
+}
+
+static bool confirm_devices_of_domain(void *name, struct registry_txn *t, struct fault *why)
+{
+	const struct bytes domain = bytes_of(json_string_value(name));
+
+	if (registry_get(t, DEVICE_RECORDS, domain) != NULL)
+		devices_set_held(registry_edit(t, DEVICE_RECORDS, domain), false);
+	return true;
+}
+
+static bool confirm_all_devices(const struct args *a, struct registry_remote *r, struct fault *why)
+{
+	json_t *domains = command_keep_json(a, json_array()), *domain;
+	size_t i;
+
+	if (!registry_remote_run(r, find_held_domains, domains, why))
+		return false;
+	json_array_foreach (domains, i, domain) {
+		if (!registry_remote_run(r, confirm_devices_of_domain, domain, why))
+			return fault_context(why, "some devices may still be held; repeat the command");
+		printer_text(a->out, "The devices of %s are confirmed.\n", json_string_value(domain));
+	}
+	return true;
+}
+
 static void report_confirmed(const struct blocked_users *b, struct printer *out)
 {
 	size_t confirmed = 0, disabled = 0;
@@ -145,10 +184,11 @@ static bool run_user_confirm(const struct args *a, struct fault *why)
 {
 	struct blocked_users b = { .args = a };
 	struct registry_remote *r = registry_remote_open(a->config, NULL, why);
-	const bool ok = r != NULL &&
-	                registry_remote_run(r, a->count == 0 ? find_all_blocked : find_named_user, &b, why) &&
-	                confirm_logins(&b, r, why);
+	bool ok = r != NULL && registry_remote_run(r, a->count == 0 ? find_all_blocked : find_named_user, &b, why) &&
+	          confirm_logins(&b, r, why);
 
+	if (ok && a->count == 0)
+		ok = confirm_all_devices(a, r, why);
 	registry_remote_close(&r);
 	if (ok)
 		report_confirmed(&b, a->out);
@@ -177,7 +217,7 @@ const struct cli_command roost_user_confirm = {
 	.example = "roost user confirm fred\n"
 	           "roost user confirm --all",
 	.options = OPTIONS(
-		{ .name = "--all", .help = "Accept all held logins." },
+		{ .name = "--all", .help = "Accept all held logins and devices." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.effect = COMMAND_CHANGES,

@@ -61,7 +61,7 @@ def furnish_domain(m, domain):
     """Returns the texts by which its records are recognized."""
     m.tool("domain", "create", domain, "--max-users", "10")
     m.tool("group", "create", f"staff@{domain}")
-    put(m, {f"dkim/{domain}": {}, f"usage/{domain}/elsewhere": {"bytes": 1}, f"sent/@{domain}": {}, f"token/{domain}": {"domain": domain},
+    put(m, {f"devices/{domain}": {}, f"dkim/{domain}": {}, f"usage/{domain}/elsewhere": {"bytes": 1}, f"sent/@{domain}": {}, f"token/{domain}": {"domain": domain},
             **large_entry(f"admin:boss@{domain}", domain)})
     return domain, get(m, f"group/staff@{domain}")["id"]
 

@@ -3,6 +3,7 @@ unit_tests = {
   'backup_round': ['accounts', 'registry'],
   'copy_age': ['registry'],
   'crash_records': ['accounts', 'registry'],
+  'device': ['accounts', 'registry'],
   'grants': ['store', 'index', 'grants'],
   'groups_cache': ['imap', 'groups'],
   'address_gate': ['login'],

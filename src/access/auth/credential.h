@@ -16,7 +16,8 @@
 	ROW(OAUTH_TOKEN, "oauth") \
 	ROW(CERTIFICATE, "certificate") \
 	ROW(API_TOKEN, "api-token") \
-	ROW(FEED_SECRET, "feed")
+	ROW(FEED_SECRET, "feed") \
+	ROW(DEVICE_PASSWORD, "device")
 
 enum credential_kind {
 #define ROW(constant, name) CREDENTIAL_##constant,

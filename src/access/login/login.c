@@ -14,6 +14,7 @@
 #include "alloc.h"
 #include "base64.h"
 #include "login_canonical.h"
+#include "login_device.h"
 #include "login_factor.h"
 #include "login_fetch.h"
 #include "login_guess.h"
@@ -78,7 +79,7 @@ void login_end_attempt(struct login *l)
 	l->tls_facts = NULL;
 	login_forward_end(l, false);
 	(void)login_turn_end(l, GATE_UNCHECKED);
-	l->has_spoken_last = l->waits_for_owner = l->is_guess = l->has_passed_ceiling = false;
+	l->has_spoken_last = l->waits_for_owner = l->is_guess = l->has_passed_ceiling = l->is_no_device = false;
 	l->proof = (struct login_proof){ 0 };
 	l->fetch = (struct on_demand_wait){ 0 };
 	l->sign_on_problem = NULL;
@@ -271,7 +272,9 @@ static enum login_result ask(struct login *l)
 		return LOGIN_WAITS;
 	}
 	l->registry = registry_read();
-	checked = login_factor_check(l, &q, &name, &why);
+	checked = login_device_check(l, &q, &why);
+	if (checked == CHECK_UNKNOWN)
+		checked = login_factor_check(l, &q, &name, &why);
 	answer = verdict(l, checked, buffer_bytes(&name), &why);
 	registry_end(&l->registry);
 	buffer_fini(&name);
@@ -285,6 +288,11 @@ void login_check_again(struct login *l)
 
 void login_checked(struct login *l, enum check_result result, struct bytes name, struct fault *why)
 {
+	if (result == CHECK_WRONG && login_is_of_device(l)) {
+		login_device_give_up(l);
+		login_check_again(l);
+		return;
+	}
 	login_report(l, verdict(l, result, name, why));
 }
 

@@ -85,14 +85,16 @@ enum login_phase { LOGIN_IDLE, LOGIN_HELD, LOGIN_EXCHANGE, LOGIN_CHECKING, LOGIN
 
 #define LOGIN_APP_NAME_MAX 64
 #define LOGIN_FACTOR_ID_SIZE 33
+#define LOGIN_DEVICE_ID_SIZE 33
 
 /* Where an attempt's password is checked. */
 struct login_proof {
-	const char *source;                        /* fixed text; NULL: no password is used */
-	uint64_t credential;                       /* identifies the account and its hash in the cluster; else 0 */
-	char app_password[LOGIN_APP_NAME_MAX + 1]; /* the name of the application password that was sent */
-	bool excludes_jmap;                        /* that application password is not valid for JMAP */
-	char factor[LOGIN_FACTOR_ID_SIZE];         /* the second factor that webmail's ticket proves, or empty */
+	const char *source;                         /* fixed text; NULL: no password is used */
+	uint64_t credential;                        /* identifies the account and its hash in the cluster; else 0 */
+	char app_password[LOGIN_APP_NAME_MAX + 1];  /* the name of the application password that was sent */
+	bool excludes_jmap;                         /* that application password is not valid for JMAP */
+	char factor[LOGIN_FACTOR_ID_SIZE];          /* the second factor that webmail's ticket proves, or empty */
+	char device_password[LOGIN_DEVICE_ID_SIZE]; /* the id of the device's password that is checked, or empty */
 	bool is_ticket;
 	bool withholds_role;     /* as the ticket's permit does */
 	bool only_creates_inbox; /* the ticket is for calls, and the session is for XAUTOCREATE */
@@ -142,6 +144,7 @@ struct login {
 	unsigned failures;         /* on this connection */
 	enum cause cause;          /* of the last LOGIN_UNAVAILABLE or LOGIN_TOO_MANY */
 	bool is_spent;
+	bool is_no_device; /* this attempt's password is not that of the device with its name */
 	bool is_guess, is_counted_guess;
 	bool has_passed_ceiling, counts_for_ceiling; /* login_guess.c */
 	uint64_t given, accepted; /* login_password_of_request(): keyed hashes of credentials; 0: none */

@@ -9,6 +9,7 @@
 #include "login_admins.h"
 #include "login_canonical.h"
 #include "login_cluster.h"
+#include "login_device.h"
 #include "login_door.h"
 #include "login_factor.h"
 #include "login_fetch.h"
@@ -336,6 +337,8 @@ enum login_result login_accept(struct login *l)
 	struct fault why = { 0 };
 	enum login_result result = LOGIN_WAITS;
 
+	if (login_is_of_device(l))
+		return login_device_accept(l);
 	switch (find_names(l, &by, &as, &why)) {
 	case CANONICAL_WAITS:
 		break;

@@ -268,6 +268,13 @@ static enum check_result ask_hasher(struct login *l, check_job_fn *job, const st
 	return ask(l, is_reserved ? l->service->hashers : l->service->user_hashers, job, q, hash, why);
 }
 
+enum check_result login_check_hash(struct login *l, const struct sasl_question *q, struct bytes hash, struct fault *why)
+{
+	if (login_cache_has(l->service->cache, hash, q->secret))
+		return CHECK_RIGHT;
+	return ask_hasher(l, verify_hash, q, hash, why);
+}
+
 static enum check_result check_cluster(struct login *l, const struct sasl_question *q, struct fault *why)
 {
 	struct buffer hash = { 0 };
@@ -275,11 +282,10 @@ static enum check_result check_cluster(struct login *l, const struct sasl_questi
 
 	if (!login_cluster_find(l, q->name, q->secret, &hash, why))
 		result = CHECK_UNAVAILABLE;
-	else if (l->proof.app_password[0] != '\0' ||
-	         (hash.n > 0 && login_cache_has(l->service->cache, buffer_bytes(&hash), q->secret)))
+	else if (l->proof.app_password[0] != '\0')
 		result = CHECK_RIGHT;
 	else if (hash.n > 0)
-		result = ask_hasher(l, verify_hash, q, buffer_bytes(&hash), why);
+		result = login_check_hash(l, q, buffer_bytes(&hash), why);
 	login_wipe(&hash);
 	return result;
 }

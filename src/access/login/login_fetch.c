@@ -3,6 +3,7 @@
 
 #include "domain.h"
 #include "login_cluster.h"
+#include "login_device.h"
 #include "login_factor.h"
 #include "login_private.h"
 #include "names.h"
@@ -50,6 +51,7 @@ static void read_user(struct login *l, struct bytes given)
 	struct names n = names_of(s->config, given, false);
 
 	login_factor_fetch(l, given);
+	login_device_fetch(l, given);
 	if (!depends_on_registry(l, given))
 		return;
 	n.source = s->mailboxes;

@@ -16,6 +16,7 @@
 #include "login_cache.h"
 #include "login_cluster.h"
 #include "login_counts.h"
+#include "login_device.h"
 #include "login_private.h"
 #include "login_turn.h"
 #include "net_address.h"
@@ -263,6 +264,21 @@ bool login_guess_admit(struct login *l, struct bytes password, uint64_t *wait_ms
 	return limit == NULL;
 }
 
+/* A device's password must not exempt its address from the limit on guesses at a user's. */
+static bool is_device_with_name_of_user(const struct login *l)
+{
+	struct registry_txn *t;
+	struct account a;
+	bool has_user;
+
+	if (!login_is_of_device(l))
+		return false;
+	t = login_begin_reading(l);
+	has_user = find_guessed_account(l, sasl_server_authcid(l->sasl), t, &a);
+	(void)login_end_reading(l, t, NULL);
+	return has_user;
+}
+
 void login_guess_accept(struct login *l)
 {
 	struct guess g;
@@ -276,7 +292,7 @@ void login_guess_accept(struct login *l)
 		describe_origin(l, &g);
 		guess_table_take_back(l->service->guesses, &g, l->is_counted_guess);
 	}
-	if (!l->class->asks_for_factor)
+	if (!l->class->asks_for_factor && !is_device_with_name_of_user(l))
 		make_address_known(l, sasl_server_authcid(l->sasl));
 }
 

@@ -27,6 +27,7 @@ enum login_reason {
 extern const char *const login_reasons[REASON_COUNT];
 
 #define LOGIN_SOURCE_CLUSTER "cluster"
+#define LOGIN_SOURCE_DEVICE "device"
 #define LOGIN_SOURCE_FILE "file"
 
 struct login_service {
@@ -74,6 +75,9 @@ enum check_result {
 enum check_result login_check(struct login *l, const struct sasl_question *q, struct buffer *name_r, struct fault *why);
 void login_checked(struct login *l, enum check_result result, struct bytes name, struct fault *why);
 void login_check_drop(struct login *l);
+/* As login_check() with the password HASH, which is not empty. */
+enum check_result login_check_hash(struct login *l, const struct sasl_question *q, struct bytes hash,
+                                   struct fault *why);
 /* As login_check() for a name that no source knows: the check fails after the time of a real one. */
 enum check_result login_check_unknown_user(struct login *l, const struct sasl_question *q, struct fault *why);
 /* For a source that has returned CHECK_WAITS without setting L->check: ask all sources again. */

@@ -9,6 +9,7 @@ layer_sources += files(
   'login_canonical.c',
   'login_check.c',
   'login_cluster.c',
+  'login_device.c',
   'login_door.c',
   'login_factor.c',
   'login_fetch.c',

@@ -11,6 +11,7 @@
 #include "alloc.h"
 #include "api_token.h"
 #include "clock.h"
+#include "device.h"
 #include "domain.h"
 #include "factors.h"
 #include "login_secret.h"
@@ -336,6 +337,17 @@ static bool has_same_password(const struct permit_context *c, struct permit *p, 
 	return is_same;
 }
 
+static struct permit_verdict judge_device(struct registry_txn *t, const struct permit *p)
+{
+	struct device d;
+
+	if (!device_by_identity(t, bytes_of(p->holder.name), &d))
+		return revoked_because("the device was removed");
+	if (strcmp(d.password_id, p->id) != 0)
+		return revoked_because("the password was changed or removed");
+	return still_valid;
+}
+
 /* A is the holder's account, or NULL. A cookie's signature and a subscription's digest cover their password. */
 static struct permit_verdict judge_credential(const struct permit_context *c, struct permit *p, const struct account *a)
 {
@@ -354,6 +366,8 @@ static struct permit_verdict judge_credential(const struct permit_context *c, st
 		break;
 	case CREDENTIAL_API_TOKEN:
 		return judge_token(c->registry, registry_peek(c->registry, TOKEN_RECORDS, bytes_of(p->id)));
+	case CREDENTIAL_DEVICE_PASSWORD:
+		return judge_device(c->registry, p);
 	case CREDENTIAL_SINGLE_SIGN_ON:
 	case CREDENTIAL_OAUTH_TOKEN: /* the issuer reports no revocation */
 	case CREDENTIAL_CERTIFICATE: /* only the connection has it (permit_watch.c) */

@@ -8,6 +8,7 @@
 #include "alloc.h"
 #include "conn_limits.h"
 #include "conn_relay.h"
+#include "device.h"
 #include "dovecot_auth.h"
 #include "fe_mta.h"
 #include "ip_address.h"
@@ -130,6 +131,9 @@ static bool may_send_mail(void *arg, struct fault *why)
 
 	if (auth_is_daemon(config, name) || auth_is_admin(config, name) || auth_only_delivers(config, name))
 		return fault_set(why, FAULT_CLIENT, "the accounts of daemons and administrators cannot send mail");
+	if (device_is_identity(name) && s->identity.permit->kind != CREDENTIAL_DEVICE_PASSWORD)
+		return fault_set(why, FAULT_CLIENT,
+		                 "names that begin with \"" DEVICE_PREFIX "\" are reserved for devices");
 	return names_same_user(config, name, bytes_of(s->identity.user)) ||
 	       fault_set(why, FAULT_CLIENT, "nobody can send mail as another user");
 }

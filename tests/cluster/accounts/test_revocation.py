@@ -138,7 +138,7 @@ def test_every_service_and_credential_has_a_way_in():
     services = set(re.findall(r'ROW\(SERVICE_\w+, "(\w+)"', read("src/base/services.h")))
     credentials = dict(re.findall(r'ROW\(([A-Z_]+), "([\w-]+)"', read("src/access/auth/credential.h")))
     assert {way.service for way in WAYS} == services - SERVICES_OF_DAEMONS | {"smtp"}
-    assert KINDS == set(credentials.values()) | {"another's"}
+    assert KINDS == set(credentials.values()) - {"device"} | {"another's"}  # a device is no person: test_devices_registry.py
 
 
 def check_loss(site, name, origin, is_direct):

@@ -8,6 +8,7 @@
 
 #include "account_login.h"
 #include "clock.h"
+#include "device.h"
 #include "json.h"
 #include "log.h"
 #include "metric.h"
@@ -31,6 +32,7 @@ struct hourly_limit {
 	char name[REGISTRY_MAX_KEY + 1], subject[DOMAIN_MAX_LENGTH + 2];
 	uint64_t max; /* 0: none */
 	bool is_locked;
+	bool is_of_device; /* NAME is its identity */
 };
 
 static struct {
@@ -61,8 +63,8 @@ static void name_subject_without_account(const struct config *config, struct byt
 	buffer_fini(&lower);
 }
 
-static void find_user_limit(struct registry_txn *t, const struct config *config, struct bytes user,
-                            struct hourly_limit *l)
+static void find_account_limit(struct registry_txn *t, const struct config *config, struct bytes user,
+                               struct hourly_limit *l)
 {
 	struct account a;
 	const bool has_account = login_account_follow(t, config, user, &a);
@@ -75,6 +77,22 @@ static void find_user_limit(struct registry_txn *t, const struct config *config,
 		(void)snprintf(l->subject, sizeof(l->subject), "%s", a.id);
 	else
 		name_subject_without_account(config, user, l);
+}
+
+static void find_user_limit(struct registry_txn *t, const struct config *config, struct bytes user,
+                            struct hourly_limit *l)
+{
+	struct device d;
+
+	if (!device_by_identity(t, user, &d)) {
+		find_account_limit(t, config, user, l);
+		return;
+	}
+	*l = (struct hourly_limit){ .scope = SENDING_USER,
+		                    .max = limit_in_force(config, SENDING_USER, d.record),
+		                    .is_of_device = true };
+	device_write_identity(&d, l->name);
+	(void)snprintf(l->subject, sizeof(l->subject), "%s", d.id);
 }
 
 static void find_domain_limit(struct registry_txn *t, const struct config *config, struct bytes domain,
@@ -121,7 +139,7 @@ static bool remember_refusal(const struct hourly_limit *l)
 
 static bool refuse_sending(const struct hourly_limit *l, struct bytes user, uint32_t count, struct fault *why)
 {
-	const char *noun = sending_scopes[l->scope].noun;
+	const char *noun = l->is_of_device ? "device" : sending_scopes[l->scope].noun;
 
 	if (remember_refusal(l))
 		log_event(LOG_WARNING, "sending.limit.reached", LOG_BYTES("user", user), LOG_STR("scope", noun),
@@ -243,6 +261,8 @@ void sending_status_json(const struct config *config, struct buffer *to)
 		json_sep(to);
 		buffer_add_u8(to, '{');
 		json_key_string(to, sending_scopes[r.limit.scope].noun, bytes_of(r.limit.name));
+		if (r.limit.is_of_device)
+			json_key_string(to, "device", bytes_of(r.limit.name + strlen(DEVICE_PREFIX)));
 		json_key_u64(to, "limit", r.limit.max);
 		buffer_add_u8(to, '}');
 	}

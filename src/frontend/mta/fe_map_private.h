@@ -16,6 +16,7 @@ fe_map_fn fe_map_domains, fe_map_recipients, fe_map_aliases, fe_map_senders; /* 
 fe_map_fn fe_map_allowed;                                                    /* fe_map_allowed.c */
 fe_map_fn fe_map_srs, fe_map_srs_domain;                                     /* fe_srs.c */
 fe_map_fn fe_map_deputy, fe_map_owners;                                      /* fe_send_as.c */
+fe_map_fn fe_map_device;                                                     /* fe_devices.c */
 fe_map_fn fe_map_forwards;
 fe_map_fn fe_map_authors;
 fe_map_fn fe_map_dkim;

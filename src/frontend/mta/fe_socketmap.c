@@ -45,6 +45,7 @@ static const struct map_row {
 	{ "authors", fe_map_authors, .takes_address = false },
 	{ "deputy", fe_map_deputy, .takes_address = false },
 	{ "owners", fe_map_owners, .takes_address = false },
+	{ "device", fe_map_device, .takes_address = false },
 	{ "dane", .look_up_slowly = fe_map_dane },
 	{ "dkim", fe_map_dkim, .is_for_signer = true },
 };

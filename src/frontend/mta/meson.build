@@ -1,4 +1,5 @@
 layer_sources += files(
+  'fe_devices.c',
   'fe_domain_status.c',
   'fe_dovecot_auth.c',
   'fe_map_addresses.c',

@@ -1,10 +1,12 @@
 /* fe_policy.c - Postfix's policy delegation (docs/reference/sending.md). With the context "submission" it ends sessions
- * whose login is void, and applies the limits on sending. Without it, it refuses a recipient whose mailbox is full.
+ * whose login is void, and applies the limits on sending. With "device" it admits and limits the devices at port 25.
+ * Without a context, it refuses a recipient whose mailbox is full.
  * A request stays in the input until it is answered. */
 #include <stdio.h>
 
 #include "audit_event.h"
 #include "fe_address.h"
+#include "fe_devices.h"
 #include "fe_mta.h"
 #include "fe_part.h"
 #include "fe_policy.h"
@@ -21,6 +23,7 @@
 #include "target_address.h"
 
 #define NO_OBJECTION "DUNNO"
+#define DEVICE_CLASS "roost_device" /* a restriction class of postfix.settings, which marks the message and permits */
 
 struct fe_policy {
 	struct mta_session mta;
@@ -70,21 +73,31 @@ static bool refuse_by_limit(struct fe_policy *s, const struct fault *why)
 	return answer_policy(s, action);
 }
 
-/* The map `senders` cannot list a large group. For its members, "OK" makes Postfix skip the rest of its present list of
- * restrictions, and so reject_sender_login_mismatch. */
+/* The map `senders` lists neither devices nor the members of a large group. For these, "OK" makes Postfix skip the rest
+ * of its present list of restrictions, and so reject_sender_login_mismatch. */
 static const char *action_for_sender(const struct config *config, const struct policy_request *r)
 {
 	if (!bytes_equal_str(r->state, "MAIL") && !bytes_equal_str(r->state, "RCPT"))
 		return NO_OBJECTION;
+	if (device_identity_has_address(r->user, r->sender))
+		return "OK";
+	if (device_is_identity(r->user))
+		return "553 5.7.1 a device may use only its own address as the sender";
 	return fe_send_as_is_unlisted_deputy(config, r->user, r->sender) ? "OK" : NO_OBJECTION;
 }
 
-/* Postfix reports the number of recipients from DATA on. They are counted at the end of the message. */
+/* Postfix reports the number of recipients from DATA on. */
+static uint32_t recipients_so_far(const struct policy_request *r)
+{
+	return r->recipient_count > 0 ? (uint32_t)r->recipient_count : 1;
+}
+
+/* The recipients are counted at the end of the message. */
 static bool judge_submission(struct fe_policy *s, const struct policy_request *r, struct bytes connection)
 {
 	struct frontend *fe = s->mta.lookup.fe;
 	const uint64_t mark = on_demand_mark();
-	const uint32_t count = r->recipient_count > 0 ? (uint32_t)r->recipient_count : 1;
+	const uint32_t count = recipients_so_far(r);
 	const bool is_valid = smtp_sessions_is_valid(fe->smtp_sessions, connection, r->user);
 	struct sending_charge charge;
 	struct fault why;
@@ -123,8 +136,9 @@ static void count_remote_client(struct frontend *fe, const struct policy_request
 
 static bool answer_submission(struct fe_policy *s, const struct policy_request *r)
 {
-	const enum source_standing standing = r->user.n > 0 ? sources_recheck(&s->mta.lookup.asker, r->user, false)
-	                                                    : STANDING_GOOD;
+	const bool is_user = r->user.n > 0 && !device_is_identity(r->user);
+	const enum source_standing standing = is_user ? sources_recheck(&s->mta.lookup.asker, r->user, false)
+	                                              : STANDING_GOOD;
 	char connection[160];
 
 	if (standing == STANDING_WAITS)
@@ -137,6 +151,57 @@ static bool answer_submission(struct fe_policy *s, const struct policy_request *
 		smtp_sessions_connect(s->mta.lookup.fe->smtp_sessions, bytes_of(connection));
 	count_remote_client(s->mta.lookup.fe, r);
 	return r->user.n > 0 ? judge_submission(s, r, bytes_of(connection)) : answer_policy(s, NO_OBJECTION);
+}
+
+/* ---- devices without a login ---- */
+
+static bool apply_device_limits(struct fe_policy *s, const struct policy_request *r, struct bytes identity)
+{
+	const struct config *config = s->mta.lookup.fe->config;
+	struct sending_charge charge;
+	struct fault why;
+
+	if (bytes_equal_str(r->state, "RCPT")) {
+		if (!sending_check(config, identity, 1, &why))
+			return refuse_by_limit(s, &why);
+		return answer_policy(s, DEVICE_CLASS);
+	}
+	if (!sending_charge(config, identity, recipients_so_far(r), SENDING_BY_USER, &charge, &why))
+		return refuse_by_limit(s, &why);
+	return answer_policy(s, NO_OBJECTION);
+}
+
+/* Postfix asks about all incoming mail. While a new device may be unknown, only what it would refuse is deferred. */
+static bool answer_device(struct fe_policy *s, const struct policy_request *r)
+{
+	const uint64_t mark = on_demand_mark();
+	char identity[DEVICE_IDENTITY_SIZE];
+	enum fe_device_match match;
+	enum fe_address_result read;
+
+	if (r->user.n > 0)
+		return answer_policy(s, NO_OBJECTION);
+	if (!bytes_equal_str(r->state, "RCPT") && !bytes_equal_str(r->state, "END-OF-MESSAGE"))
+		return answer_policy(s, NO_OBJECTION);
+	match = fe_device_match(r->client_address, r->sender, identity);
+	read = fe_lookup_check(&s->mta.lookup, mark, FE_ADDRESS_FOUND);
+	if (read == FE_ADDRESS_WAITS)
+		return false;
+	switch (read == FE_ADDRESS_FOUND ? match : FE_DEVICE_MAYBE_NONE) {
+	case FE_DEVICE_NONE:
+		break;
+	case FE_DEVICE_MAYBE_NONE:
+		return answer_policy(s, "DEFER_IF_REJECT 4.3.0 " FE_DEVICES_UNKNOWN_TEXT);
+	case FE_DEVICE_MAYBE_FOUND:
+		return answer_policy(s, "451 4.3.0 " FE_DEVICES_UNKNOWN_TEXT);
+	case FE_DEVICE_SUSPENDED:
+		return answer_policy(s, "554 5.7.1 the device's domain is suspended");
+	case FE_DEVICE_HELD:
+		return answer_policy(s, "450 4.7.1 the device was restored from a backup, and has yet to be confirmed");
+	case FE_DEVICE_FOUND:
+		return apply_device_limits(s, r, bytes_of(identity));
+	}
+	return answer_policy(s, NO_OBJECTION);
 }
 
 /* ---- incoming mail ---- */
@@ -204,6 +269,16 @@ static bool answer_incoming(struct fe_policy *s, const struct policy_request *r)
 
 /* ---- the connection ---- */
 
+/* False: the answer has to wait. */
+static bool answer_in_context(struct fe_policy *s, const struct policy_request *r)
+{
+	if (bytes_equal_str(r->context, "submission"))
+		return answer_submission(s, r);
+	if (bytes_equal_str(r->context, "device"))
+		return answer_device(s, r);
+	return answer_incoming(s, r);
+}
+
 static void read_policy_requests(struct conn *c, void *arg)
 {
 	struct fe_policy *s = arg;
@@ -214,7 +289,7 @@ static void read_policy_requests(struct conn *c, void *arg)
 	while (!s->mta.is_ending && s->check == NULL && !conn_is_full(c) && conn_has_time(c, until, NULL) &&
 	       (parsed = policy_request_parse(conn_input(c), &r)) == POLICY_COMPLETE) {
 		s->request_size = r.size;
-		if (!(bytes_equal_str(r.context, "submission") ? answer_submission(s, &r) : answer_incoming(s, &r))) {
+		if (!answer_in_context(s, &r)) {
 			conn_pause(c, true);
 			return;
 		}

@@ -23,6 +23,28 @@ void judge_missing_accounts(struct health *h)
 			      "Run: roost user missing (it changes nothing, and shows how to restore them)" });
 }
 
+/* A device's entry also has the member "user", for earlier releases. */
+static const struct limited_kind {
+	const char *noun, *advice;
+} limited_kinds[] = {
+	{ "device",
+	  "If the device is misused, run: roost rule device-remove ADDRESS. If the mail is wanted, raise the limit with roost rule device ADDRESS --limit N." },
+	{ "user",
+	  "If the account is stolen, run: roost user lock NAME. If the mail is wanted, raise the limit with roost user limit." },
+	{ "domain",
+	  "Find the senders with roost trace, and lock stolen accounts. If the mail is wanted, raise the limit with roost domain limit." },
+};
+
+static const struct limited_kind *kind_of_limited_sender(const json_t *entry)
+{
+	const struct limited_kind *kind = limited_kinds;
+	const struct limited_kind *last = &limited_kinds[sizeof(limited_kinds) / sizeof(limited_kinds[0]) - 1];
+
+	while (kind < last && json_object_get(entry, kind->noun) == NULL)
+		kind++;
+	return kind;
+}
+
 /* The advice has no command line with the name, because users choose names. */
 static void judge_sending(struct health *h, const struct health_daemon *d)
 {
@@ -30,15 +52,13 @@ static void judge_sending(struct health *h, const struct health_daemon *d)
 	size_t i;
 
 	json_array_foreach (json_object_get(d->page, "sending_limited"), i, one) {
-		const bool is_user = json_object_get(one, "user") != NULL;
-		const char *noun = is_user ? "user" : "domain", *name = json_get_text(one, noun);
-		const char *text = health_say(h, "The %s %s has reached the limit of %lld recipients an hour", noun,
-		                              name, (long long)health_number(one, "limit"));
-		const char *advice =
-			is_user ? "If the account is stolen, run: roost user lock NAME. If the mail is wanted, raise the limit with roost user limit."
-				: "Find the senders with roost trace, and lock stolen accounts. If the mail is wanted, raise the limit with roost domain limit.";
+		const struct limited_kind *kind = kind_of_limited_sender(one);
+		const char *name = json_get_text(one, kind->noun);
+		const char *text = health_say(h, "The %s %s has reached the limit of %lld recipients an hour",
+		                              kind->noun, name, (long long)health_number(one, "limit"));
 
-		health_add(h, (struct health_finding){ HEALTH_WARNING, PROBLEM_sending_limited, name, text, advice });
+		health_add(h, (struct health_finding){ HEALTH_WARNING, PROBLEM_sending_limited, name, text,
+		                                       kind->advice });
 	}
 }
 

@@ -105,8 +105,8 @@ PROBLEM(forwarding_stopped, AS_WARNING | AS_NOTICE, NO_EFFECT,
 
 PROBLEM(sending_limited, AS_WARNING, USERS_SOME,
 	"{} has reached the limit on sending", "{} is below the limit on sending",
-	"A user or domain has reached [its limit](sending.md#limits) within an hour. Changing the limit or locking "
-	"the user ends this.")
+	"A user, device or domain has reached [its limit](sending.md#limits) within an hour. Changing the limit, "
+	"locking the user or removing the device ends this.")
 
 PROBLEM(scripts_failing, AS_WARNING, USERS_SOME,
 	"Sieve scripts on {} cannot run", "All Sieve scripts on {} can run",

@@ -1,4 +1,4 @@
--- From `roost setup`: folds or encodes the long lines of the users' own mail, before signing.lua signs it.
+-- From `roost setup`: folds or encodes the long lines of the users' and devices' own mail, before signing.lua signs it.
 
 local folding = require 'roost-folding'
 local roost = require 'roost'
@@ -7,7 +7,7 @@ local function is_own_mail(task)
   if roost.way(task) == 'site' then
     return not task:has_header('X-Roost-Redirected-By')
   end
-  return roost.way(task) == 'submission' and not task:has_header('Resent-From')
+  return roost.way(task) == 'device' or roost.way(task) == 'submission' and not task:has_header('Resent-From')
 end
 
 -- Rspamd cannot change a field in place, so all fields with that name move to the end of the header.

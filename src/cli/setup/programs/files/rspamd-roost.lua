@@ -169,10 +169,30 @@ local function is_from_loopback(task)
   return text == '::1' or text:find('^127%.') ~= nil
 end
 
--- How the message has entered Postfix: 'submission' from a user, 'site' from a backend, 'local' by the sendmail
--- command, or 'incoming'. For the command, Postfix reports a client on loopback with the port 0.
+-- The identity of the device that has logged in, or nil.
+function roost.device_login(task)
+  return WAYS[daemon_name(task)] == 'submission' and (task:get_user() or ''):match('^device:.*') or nil
+end
+
+-- Postfix adds X-Roost-Device for a device at port 25. A stranger can write that field too, so signing.lua refuses such a
+-- message unless the frontend confirms the device. For the sendmail command, Postfix reports loopback and the port 0.
+local function find_way(task)
+  local way = WAYS[daemon_name(task)]
+  if way then
+    return roost.device_login(task) and 'device' or way
+  elseif is_from_loopback(task) and task:get_from_ip():get_port() == 0 then
+    return 'local'
+  end
+  return task:has_header('X-Roost-Device') and 'device' or 'incoming'
+end
+
+-- How the message has entered Postfix: 'submission' from a user, 'device' from a device with or without a login, 'site'
+-- from a backend, 'local' by the sendmail command, or 'incoming'. It is the same in all stages.
 function roost.way(task)
-  return WAYS[daemon_name(task)] or is_from_loopback(task) and task:get_from_ip():get_port() == 0 and 'local' or 'incoming'
+  if not task:cache_get('roost_way') then
+    task:cache_set('roost_way', find_way(task))
+  end
+  return task:cache_get('roost_way')
 end
 
 -- Postfix accepts such a recipient only while the frontend waits for it. A catch-all may accept similar ones.

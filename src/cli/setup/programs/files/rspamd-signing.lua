@@ -1,5 +1,5 @@
--- From `roost setup`: checks the authors of submitted mail, and signs the mail that the site's users have written or that
--- the site has generated. Incoming mail gets an ARC seal instead, which it keeps if it is forwarded later.
+-- From `roost setup`: checks the authors of submitted mail, and signs the mail that the site's users and devices have
+-- written or that the site has generated. Incoming mail gets an ARC seal instead, which it keeps if it is forwarded later.
 
 local lua_mime = require 'lua_mime'
 local rspamd_util = require 'rspamd_util'
@@ -85,8 +85,12 @@ local function sign(task, domain, may_use_parent)
   end)
 end
 
--- Calls CALLBACK with whether the user may send as ADDRESS. The map `senders` omits the deputies in large groups.
+-- Calls CALLBACK with whether the user or device may send as ADDRESS. The map `senders` omits the deputies in large groups.
 local function with_permission(task, address, callback)
+  local device = task:cache_get('roost_device')
+  if device then
+    return roost.lookup(task, 'device', device .. ' ' .. address, function(identity) callback(identity == device) end)
+  end
   roost.lookup(task, 'senders', address, function(users)
     if not users or roost.list_has(users, task:get_user()) then
       return callback(users ~= nil)
@@ -172,6 +176,44 @@ local function sign_submission(task)
   end)
 end
 
+local function envelope_sender(task)
+  return (task:get_from { 'smtp', 'orig' } or { { addr = '' } })[1]
+end
+
+-- Postfix adds these fields only for clients that have logged in. Rspamd signs only fields that are in its own copy.
+local function add_missing_fields(task)
+  local defaults = {
+    ['From'] = envelope_sender(task).addr,
+    ['Date'] = os.date('!%a, %d %b %Y %H:%M:%S +0000'),
+    ['Message-ID'] = '<' .. rspamd_util.random_hex(32) .. '@' .. roost.public_name .. '>',
+  }
+  local lines, added = '', {}
+  for name, value in pairs(defaults) do
+    if not task:has_header(name) then
+      lines, added[name] = lines .. name .. ': ' .. value .. '\r\n', { { value = value } }
+    end
+  end
+  if next(added) then
+    assert(task:set_message(lines .. tostring(task:get_content())), 'the completed message cannot be parsed')
+    task:set_milter_reply { add_headers = added }
+  end
+end
+
+-- Postfix may already have accepted outside recipients, so the message cannot become incoming mail if the device is gone.
+local function sign_device_mail(task)
+  local function sign_as(device)
+    if not device then
+      return roost.refuse(task, 'No device with this sender is registered for your address, so the message cannot have the field X-Roost-Device')
+    end
+    task:cache_set('roost_device', device)
+    sign_own_mail(task)
+  end
+  if roost.device_login(task) then
+    return sign_as(roost.device_login(task))
+  end
+  roost.lookup(task, 'device', task:get_from_ip():to_string() .. ' ' .. envelope_sender(task).addr, sign_as)
+end
+
 -- Other redirects pass on mail that was judged when it arrived, but the user may have uploaded this message.
 local function check_stored_redirect(task)
   with_authors(task, 'From', function(addresses)
@@ -209,7 +251,7 @@ end
 -- Signs bounces, root's mail, and mail whose author is its envelope sender, which local_login_sender_maps restricts.
 -- SPF would vouch for any other author that an account names. A refusal would lose cron's mail, whose author is root.
 local function sign_local_mail(task)
-  local sender = (task:get_from { 'smtp', 'orig' } or { { addr = '' } })[1]
+  local sender = envelope_sender(task)
   with_authors(task, 'From', function(addresses)
     if addresses and #addresses == 1 and
         (sender.addr == '' or sender.user == 'root' or sender.addr:lower() == addresses[1]:lower()) then
@@ -229,7 +271,19 @@ local function prepare_seal(task)
   end)
 end
 
-local HANDLERS = { submission = sign_submission, site = sign_backend_mail, ['local'] = sign_local_mail, incoming = prepare_seal }
+local HANDLERS = {
+  submission = sign_submission,
+  device = sign_device_mail,
+  site = sign_backend_mail,
+  ['local'] = sign_local_mail,
+  incoming = prepare_seal,
+}
+
+roost.rule('ROOST_DEVICE_FIELDS', 'rewrite', function(task)
+  if roost.way(task) == 'device' then
+    add_missing_fields(task)
+  end
+end)
 
 -- This runs before the verdict, so that a message that runs out of time is deferred.
 roost.rule('ROOST_SIGNING', 'first', function(task)

@@ -145,6 +145,7 @@ layer_uses = {
   'cli/domains': ['cli/move'],
   'cli/sharing': ['cli/domains'],
   'cli/users': ['cli/domains', 'cli/queue', 'cli/sieve', 'cli/status'],
+  'cli/rules': ['cli/domains'],
   'cli/site_import': ['cli/users'],
   'cli/servers': ['cli/config', 'cli/domains', 'cli/store'],
   'cli/archive': ['cli/status'],
@@ -158,7 +159,7 @@ layer_uses = {
   'cli/restore': ['dav', 'cli/repository'],
   'cli/undelete': ['cli/collections', 'cli/move', 'cli/store'],
   'cli/setup': ['mta', 'cli/domains', 'cli/local', 'cli/queue'],
-  'cli': ['cli/audit', 'cli/trace', 'cli/sharing', 'cli/site_import', 'cli/servers', 'cli/backup', 'cli/migration', 'cli/restore', 'cli/undelete', 'cli/setup'],
+  'cli': ['cli/audit', 'cli/trace', 'cli/rules', 'cli/sharing', 'cli/site_import', 'cli/servers', 'cli/backup', 'cli/migration', 'cli/restore', 'cli/undelete', 'cli/setup'],
 
   'api': ['base', 'kv', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'objects', 'store', 'imported', 'peer', 'registry', 'accounts', 'audit', 'sources', 'tokens', 'cli/users', 'cli/undelete', 'cli', 'dav', 'postfix'],
 }

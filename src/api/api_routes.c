@@ -12,6 +12,7 @@ extern const struct api_route admins_routes[];
 extern const struct api_route archive_routes[], settings_routes[];
 extern const struct api_route audit_routes[];
 extern const struct api_route collections_routes[], bin_routes[];
+extern const struct api_route devices_routes[];
 extern const struct api_route dns_routes[];
 extern const struct api_route factors_routes[];
 extern const struct api_route deleted_routes[], mailboxes_routes[], moves_routes[], servers_routes[], status_routes[],
@@ -37,6 +38,7 @@ static const struct {
 	{ "Domains", domains_routes },
 	{ "Domains", dns_routes },
 	{ "Aliases", aliases_routes },
+	{ "Devices", devices_routes },
 	{ "Groups", groups_routes },
 	{ "Quotas", quotas_routes },
 	{ "Folders and rights", folders_routes },

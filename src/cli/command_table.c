@@ -71,8 +71,12 @@ static const struct cli_command *const user_commands[] = {
 
 extern const struct cli_command
 	roost_alias, roost_alias_add, roost_alias_set, roost_alias_remove, roost_alias_delete, roost_alias_list, roost_alias_show;
+extern const struct cli_command roost_rule;
+extern const struct cli_command roost_rule_device, roost_rule_device_list, roost_rule_device_remove;
 static const struct cli_command *const address_commands[] = {
 	&roost_alias, &roost_alias_add, &roost_alias_set, &roost_alias_remove, &roost_alias_delete, &roost_alias_list, &roost_alias_show,
+	&roost_rule,
+	&roost_rule_device, &roost_rule_device_list, &roost_rule_device_remove,
 	NULL
 };
 

@@ -182,6 +182,12 @@ DOMAINS = """
     POST /domains/b$n.example/dkim/import {"selector": "own", "private_key": $key}
     GET /domains/big.example<|/dns|/dns/check|/dkim|/send-limit|/factor-rule>
     PUT /domains/big.example/send-limit {"limit": null}
+    roost rule <device fax@big.example --login|device-list|device-remove fax@big.example>
+    POST /devices {"address": "fax@big.example", "networks": ["192.0.2.40"]}
+    GET /devices<|/fax@big.example>
+    PATCH /devices/fax@big.example {"limit": 20}
+    POST /devices/fax@big.example/password {}
+    DELETE /devices/fax@big.example</password|>
     PUT <|/domains/big.example>/factor-rule {"required_of": "nobody"}
 """
 

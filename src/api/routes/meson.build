@@ -11,6 +11,7 @@ layer_sources += files(
   'route_bin.c',
   'route_collections.c',
   'route_deleted.c',
+  'route_devices.c',
   'route_dns.c',
   'route_domains.c',
   'route_factors.c',

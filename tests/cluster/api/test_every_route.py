@@ -14,7 +14,8 @@ from roost import PASSWORD, ROOST, Raw, wait_for
 NAMES = {"user": "ann@one.example", "domain": "one.example", "alias": "info@one.example", "target": "ann@one.example", "group": "staff@one.example",
          "member": "ann@one.example", "folder": "Sales@one.example", "identifier": "ann@one.example", "script": "work", "server": "backenda",
          "partition": "default", "frontend": "frontend1", "mailbox": "one.example!user.ann", "name": "new@one.example", "address": "new@one.example",
-         "members": "ann@one.example", "rights": "all", "text": "discard;", "password": "new password"}
+         "members": "ann@one.example", "rights": "all", "text": "discard;", "password": "new password",
+         "device": "fax@one.example"}
 # A domain's administrator may send these changes without naming anything in a domain.
 NEUTRAL_CHANGES = {"createToken", "checkScript"}
 
@@ -26,6 +27,7 @@ def site():
     site.session = Raw(site.front.imap).login("ann@one.example")
     site.job = site.one.request("POST", "/user-imports", {"users": [{"name": "ann@one.example"}]}).json
     site.one.wait(site.job)
+    site.one.post("/devices", {"address": NAMES["device"], "login": True})
     site.token = site.one.with_token("users:read").token
     yield site
     site.m.stop()

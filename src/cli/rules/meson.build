@@ -1,0 +1,4 @@
+layer_sources += files(
+  'cmd_rule_device.c',
+  'device_view.c',
+)

@@ -17,6 +17,7 @@ import { problemPage } from "./problems.js";
 import { queuePage } from "./queue.js";
 import { restorePage } from "./restore.js";
 import { roomsPage } from "./rooms.js";
+import { rulesPage } from "./rules.js";
 import { settingsPage } from "./settings.js";
 import { tokensPage } from "./tokens.js";
 import { tracePage } from "./trace.js";
@@ -46,6 +47,7 @@ function pages(caller) {
 		{ path: "/rooms", show: roomsPage, title: "Rooms", symbol: "calendar", group: "Accounts" },
 
 		{ path: "/folders", show: foldersPage, title: "Shared folders", symbol: "folder", group: "Mail" },
+		{ path: "/rules", show: rulesPage, title: "Rules", symbol: "shield", group: "Mail" },
 		isAdmin && { path: "/trace", show: tracePage, title: "Find a message", symbol: "search", group: "Mail" },
 		isAdmin && { path: "/queue", show: queuePage, title: "Mail queue", symbol: "mail", group: "Mail" },
 		{ path: "/restore", show: restorePage, title: "Restore", symbol: "restore", group: "Mail" },

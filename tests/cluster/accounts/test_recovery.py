@@ -416,9 +416,9 @@ def test_a_deletion_does_not_wait_for_room(small_disk):
 
 
 def test_backups_bring_the_registry_back_after_the_loss_of_all_disks():
-    def look_up(*domains):
+    def look_up(*keys, table="domains"):
         with socket.create_connection(("127.0.0.1", socketmap), timeout=60) as c:
-            return exchange(c, b"".join(netstring(f"domains {domain}") for domain in domains))
+            return exchange(c, b"".join(netstring(f"{table} {key}") for key in keys))
 
     s, socketmap = Site(["lea", "max"]), free_port()
     try:
@@ -430,10 +430,12 @@ def test_backups_bring_the_registry_back_after_the_loss_of_all_disks():
         r.put("domain/one.example", {"quota_kb": 5})
         r.put("alias/info@one.example", {"accounts": [ids[1]]})
         s.roost("dkim", "create", "one.example")
+        for device in "fax", "scanner":
+            s.roost("rule", "device", f"{device}@one.example", "--network", "192.0.2.40")
         s.roost("token", "create", "billing", "all:write")
         audit = s.roost("audit")
         wait_for(lambda: r.get("domain/example.org"), "the default domain has its record")
-        before = {kind: r.all(kind) for kind in ("site/id", "name/", "login/", "domain/", "dkim/", "alias/", "audit/")}
+        before = {kind: r.all(kind) for kind in ("site/id", "name/", "login/", "domain/", "dkim/", "alias/", "audit/a")}
         secret = before["login/"][f"login/{ids[0]}"]["hash"]
         backups = s.back_up(s.a, secret, "PRIVATE KEY", "roost token create", '"name":"billing"', "info@one.example", '"disabled":true'), s.back_up(s.b, f"account/{ids[1]}", "name/max", "info@one.example")
         assert secret not in dump(s.a) and "PRIVATE KEY" not in dump(s.a)
@@ -466,7 +468,11 @@ def test_backups_bring_the_registry_back_after_the_loss_of_all_disks():
         wait_for(lambda: status(s.a)["held_accounts"] == 1, "the master counts it")
         assert "such as lea" in s.roost("status", "--check", status=1)
         assert s.roost("user", "blocked").split()[3:] == ["lea", "yes", "yes"]
+        devices = "192.0.2.40 fax@one.example", "192.0.2.40 scanner@one.example"
+        s.roost("rule", "device", "fax@one.example", "--confirm")
+        assert [reply[:2] for reply in look_up(*devices, table="device")] == ["OK", "NO"] and s.roost("rule", "device-list").count("held") == 1
         assert "1 confirmed, of which 1 still disabled" in s.roost("user", "confirm", "--all")
+        assert [reply[:2] for reply in look_up(*devices, table="device")] == ["OK", "OK"]
         assert not s.may_log_in("lea", "in-the-cluster")
         s.roost("user", "enable", "lea")
         assert s.may_log_in("lea", "in-the-cluster")

@@ -18,6 +18,8 @@
 #define NAMING_KNOWS_APPROVALS "rule_approvals"
 /* A flag in such a record: the daemon serves the domains' address books. */
 #define NAMING_KNOWS_COLLEAGUES "colleagues"
+/* A flag in such a record: the daemon lets devices send (device.h). */
+#define NAMING_KNOWS_DEVICES "devices"
 /* A flag in such a record: the daemon applies the rules of the site and of domains (mail_rules.h). */
 #define NAMING_KNOWS_MAIL_RULES "mail_rules"
 /* A flag in such a record: the daemon verifies the hashes of passlib, and CRAM-MD5. */

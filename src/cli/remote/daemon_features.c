@@ -1,6 +1,8 @@
 /* daemon_features.c - each daemon publishes its features with its naming rules. */
 #include "daemon_features.h"
 
+#include <string.h>
+
 #include "cluster.h"
 #include "directory_link.h"
 #include "password_hash.h"
@@ -12,12 +14,16 @@ struct feature_check {
 	struct cluster cluster;
 };
 
+static bool is_feature_of_0_5_0(const char *feature)
+{
+	return strcmp(feature, NAMING_KNOWS_GROUPS_AND_DOMAINS) == 0 ||
+	       strcmp(feature, NAMING_KNOWS_ACCESS_RULES) == 0 || strcmp(feature, NAMING_KNOWS_PASSLIB_HASHES) == 0;
+}
+
 /* A host that has gone back to 0.5.0 keeps the flags in its RECORD. But that release removes an empty NAMING_ORPHAN. */
 static bool daemon_has_feature(const json_t *record, const char *feature)
 {
-	const bool is_after_0_5_0 = bytes_equal_str(bytes_of(feature), NAMING_KNOWS_APPROVALS);
-
-	if (is_after_0_5_0 && json_object_get(record, NAMING_ORPHAN) == NULL)
+	if (!is_feature_of_0_5_0(feature) && json_object_get(record, NAMING_ORPHAN) == NULL)
 		return false;
 	return json_get_flag(record, feature);
 }

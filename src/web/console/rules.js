@@ -8,6 +8,7 @@ import { notify, notifyWarning } from "../shared/notice.js";
 import { SENDERS_HELP, sendersView } from "../shared/senders.js";
 import { rememberQuery } from "../shared/shell.js";
 import { badge, button, card, heading, quiet, state, table } from "../shared/widgets.js";
+import { devicesSection } from "./devices.js";
 import { change, commas, qualified, rowButton, withoutEmpty } from "./parts.js";
 
 const ACTIONS = { allow: ["ok", "Allowed"], block: ["warning", "Blocked"], refuse: ["critical", "Refused"] };
@@ -157,5 +158,5 @@ function trialCard(caller) {
 }
 
 export function rulesPage({ caller, query }) {
-	return [heading("Rules"), rulesCard(caller, query), trialCard(caller)];
+	return [heading("Rules"), rulesCard(caller, query), devicesSection(caller), trialCard(caller)];
 }

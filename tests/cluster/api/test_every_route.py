@@ -15,7 +15,7 @@ NAMES = {"user": "ann@one.example", "domain": "one.example", "alias": "info@one.
          "member": "ann@one.example", "folder": "Sales@one.example", "identifier": "ann@one.example", "script": "work", "server": "backenda",
          "partition": "default", "frontend": "frontend1", "mailbox": "one.example!user.ann", "name": "new@one.example", "address": "new@one.example",
          "members": "ann@one.example", "rights": "all", "text": "discard;", "password": "new password",
-         "to": "info@one.example", "from": "pat@example.net"}
+         "to": "info@one.example", "from": "pat@example.net", "device": "fax@one.example"}
 # A domain's administrator may send these changes without naming anything in a domain.
 NEUTRAL_CHANGES = {"createToken", "checkScript", "setRule", "deleteRule"}
 
@@ -27,6 +27,7 @@ def site():
     site.session = Raw(site.front.imap).login("ann@one.example")
     site.job = site.one.request("POST", "/user-imports", {"users": [{"name": "ann@one.example"}]}).json
     site.one.wait(site.job)
+    site.one.post("/devices", {"address": NAMES["device"], "login": True})
     site.token = site.one.with_token("users:read").token
     yield site
     site.m.stop()

@@ -24,7 +24,7 @@ static enum cell_result take_cell(const struct typed_table *t, size_t index, str
 	bool is_closed;
 
 	if (!may_be_quoted(t, index) || !bytes_starts(trimmed, BYTES_LIT("\""))) {
-		*cell_r = plain;
+		*cell_r = t->is_padded ? trimmed : plain;
 		*line = bytes_from(*line, plain.n + 1);
 		return CELL_TAKEN;
 	}
@@ -125,7 +125,9 @@ static void read_header(struct typed_table *t, struct bytes line, const char *co
 {
 	struct bytes cell;
 	unsigned seen = 0, known = 0;
+	const struct bytes after_first = bytes_from(line, bytes_find(line, t->separator) + 1);
 
+	t->is_padded = false;
 	t->width = rest->first_unknown = rest->first_repeated = 0;
 	while (line.n > 0 && t->width < TYPED_MAX_WIDTH &&
 	       take_cell(t, t->width, &rest->arena, &line, &cell) == CELL_TAKEN) {
@@ -146,6 +148,7 @@ static void read_header(struct typed_table *t, struct bytes line, const char *co
 	}
 	rest->is_too_wide = t->width == TYPED_MAX_WIDTH && line.n > 0;
 	t->has_header = known >= 2;
+	t->is_padded = t->has_header && t->separator != '\t' && bytes_starts(after_first, BYTES_LIT(" "));
 }
 
 static void begin_without_header(struct typed_table *t, const char *const *titles)

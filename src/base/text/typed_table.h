@@ -1,6 +1,6 @@
 /* typed_table.h - a typed file that is a table from a spreadsheet: cells separated by commas or semicolons, with the
- * quotes of RFC 4180, or by tabs, without quotes. A header row may name the columns in any order. Cells are not
- * trimmed, and no fault quotes one, because it may be a password. */
+ * quotes of RFC 4180, or by tabs, without quotes. A header row may name the columns in any order. A cell may be a
+ * password, so no fault quotes one, and only those of a padded table are trimmed. */
 #ifndef ROOST_BASE_TYPED_TABLE_H
 #define ROOST_BASE_TYPED_TABLE_H
 
@@ -15,8 +15,10 @@
 struct typed_table {
 	uint8_t separator; /* that of the first row; 0: it has none */
 	bool has_header;
-	size_t columns;                     /* that the caller knows */
-	size_t width;                       /* that the file has */
+	bool is_padded; /* the header has a space after its first comma or semicolon, so cells without quotes are
+	                   trimmed */
+	size_t columns; /* that the caller knows */
+	size_t width;   /* that the file has */
 	uint8_t column_at[TYPED_MAX_WIDTH]; /* the caller's column for each of the file's; COLUMNS: it is ignored */
 };
 

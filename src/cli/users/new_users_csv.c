@@ -163,18 +163,31 @@ static bool read_rows(struct new_users *users, struct typed_text *text, struct f
 	return ok || typed_text_fault(text, why);
 }
 
-/* These are accepted, because `openssl rand -hex 16` makes passwords of the same form. */
-static void warn_of_digests(const struct new_users *users, const char *path)
+/* The number of passwords for which IS_ODD is true. */
+static size_t count_odd_passwords(const struct new_users *users, bool (*is_odd)(struct bytes), unsigned *first_line_r)
 {
-	unsigned first_line = 0;
 	size_t count = 0;
 
 	for (size_t i = 0; i < users->count; i++) {
 		const struct new_user *u = &users->at[i];
 
-		if (u->has_plain_password && password_may_be_digest(bytes_of(u->hash)) && count++ == 0)
-			first_line = u->line;
+		if (u->has_plain_password && is_odd(bytes_of(u->hash)) && count++ == 0)
+			*first_line_r = u->line;
 	}
+	return count;
+}
+
+static bool has_outer_space(struct bytes password)
+{
+	return typed_trim(password).n < password.n;
+}
+
+/* These are accepted, because they may be intended: `openssl rand -hex 16` makes passwords that look like digests. */
+static void warn_of_odd_passwords(const struct new_users *users, const char *path)
+{
+	unsigned first_line = 0;
+	size_t count = count_odd_passwords(users, password_may_be_digest, &first_line);
+
 	if (count > 0)
 		(void)fprintf(
 			stderr,
@@ -182,6 +195,12 @@ static void warn_of_digests(const struct new_users *users, const char *path)
 			"passwords. A digest belongs in the column \"hash\", after its scheme, such as {PLAIN-MD5} "
 			"or {SHA256}; `roost user passwd --hash` corrects an existing user.\n",
 			path, count, first_line);
+	count = count_odd_passwords(users, has_outer_space, &first_line);
+	if (count > 0)
+		(void)fprintf(stderr,
+		              "warning: %s: passwords that begin or end with a space: %zu, the first in line %u. The "
+		              "space is part of the password; `roost user passwd` corrects an existing user.\n",
+		              path, count, first_line);
 }
 
 /* The answer is the same for all hashes that need it, so the directory is asked once. */
@@ -206,7 +225,7 @@ bool new_users_read_csv(struct new_users *users, const char *path, struct fault 
 	          read_rows(users, &text, why) && check_daemons_know_hashes(users, path, why);
 
 	if (ok)
-		warn_of_digests(users, path);
+		warn_of_odd_passwords(users, path);
 	ok = ok && new_users_hash_passwords(users, why);
 	buffer_fini(&content);
 	return ok;

@@ -138,6 +138,15 @@ def test_passwords_that_only_resemble_hashes_are_accepted(site, tmp_path):
         assert folders(log_in(site, name, password)) == FOLDERS
 
 
+def test_spaces_around_a_password_are_ignored_as_in_the_header_or_reported(site, tmp_path):
+    (table := tmp_path / "table").write_text('name, password, quota\nwim,  two words here , 2G\nwanda, " in its quotes", 1G\n')
+    assert "with a space: 1, the first in line 3" in create(site, "--csv", str(table)).stderr
+    table.write_text("name;password\nwolf; with its space\n")
+    assert "with a space: 1, the first in line 2" in create(site, "--csv", str(table)).stderr
+    for name, password in ("wim", "two words here"), ("wanda", " in its quotes"), ("wolf", " with its space"):
+        assert folders(log_in(site, name, password)) == FOLDERS
+
+
 def test_a_table_is_checked_before_anybody_is_created(site, tmp_path):
     table = tmp_path / "users.csv"
     site.roost("alias", "add", "desk", "mary", "--murder", site.dir)

@@ -124,6 +124,7 @@ def site_parts():
         growth=site_files("growth lost_queue"),
         domain_move=site_files("domain_move"),
         settings=site_files("site_settings"),
+        rules=site_files("rule_hosts"),
         new_secrets=site_files("new_secrets"),
         drill=site_files("drill"),
         service_address=site_files("service_address"),

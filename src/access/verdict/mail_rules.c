@@ -138,9 +138,7 @@ static bool blocks_own_mail(struct registry_txn *t, const struct config *config,
 		return false;
 	if (!bytes_equal_str(scope, SITE_SCOPE))
 		return entry_covers_domain(entry, scope);
-	if (entry_covers_domain(entry, bytes_of(config_string(config, "defaultdomain"))))
-		return true;
-	return domain_exists(t, entry);
+	return address_domain_is_ours(t, config, entry);
 }
 
 static bool check_sender_rule(struct registry_txn *t, const struct config *config, struct bytes scope,

@@ -40,16 +40,30 @@ static size_t rank_of_entry(struct bytes entry)
 	return bytes_find(entry, '@') < entry.n ? SIZE_MAX : entry.n;
 }
 
+/* The site may block a top-level domain, and host a domain below it. */
+static bool is_spared_by_block(const struct rule_source *s, struct bytes entry, struct bytes sender)
+{
+	if (s->users_lists != NULL || !bytes_equal_str(s->owner, SITE_SCOPE))
+		return false;
+	if (bytes_find(entry, '@') < entry.n)
+		return false;
+	return address_domain_is_ours(s->txn, s->judge->config, sender_entry_domain(sender));
+}
+
 static void find_block(const struct rule_source *s, struct source_result *r)
 {
 	struct bytes claimed = s->judge->facts->claimed;
 	struct sender_entries entries;
 
 	while (claimed.n > 0) {
-		sender_entries_begin(&entries, bytes_cut(&claimed, '\n'));
+		const struct bytes sender = bytes_cut(&claimed, '\n');
+
+		sender_entries_begin(&entries, sender);
 		while (sender_entries_next(&entries) &&
 		       rank_of_entry(entries.entry) > rank_of_entry(r->blocked.value)) {
-			if (find_sender_rule(s, entries.entry).action == SENDER_BLOCKED)
+			if (find_sender_rule(s, entries.entry).action != SENDER_BLOCKED)
+				continue;
+			if (!is_spared_by_block(s, entries.entry, sender))
 				r->blocked = cite_rule(s, entries.entry);
 		}
 	}

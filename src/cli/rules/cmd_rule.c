@@ -5,6 +5,7 @@
 #include "attachment_kinds.h"
 #include "daemon_features.h"
 #include "file.h"
+#include "ip_address.h"
 #include "map.h"
 #include "mupdate_client.h"
 #include "registry_remote.h"
@@ -45,12 +46,26 @@ static bool check_rule_change(const struct args *a, struct fault *why)
 
 /* Reading the input. */
 
+/* These have the form of a domain, but no mail comes from one. */
+static bool check_possible_sender(struct bytes text, struct fault *why)
+{
+	struct ip_network network;
+
+	if (ip_network_parse(text, &network))
+		return fault_set(why, FAULT_CLIENT, "a sender is a mail address or a domain, not an IP address");
+	if (bytes_equal_nocase_str(text, EXECUTABLE_KIND))
+		return fault_set(why, FAULT_CLIENT, "that is a kind of attachment, which can only be refused");
+	return true;
+}
+
 static bool add_rule_value(struct rule_edit *e, struct bytes text, struct fault *why)
 {
 	struct arena *a = e->args->arena;
 	struct rule_value value = { .is_kind = e->command == RULE_REFUSE };
 	char entry[MAX_LISTED_SENDER_LENGTH + 1];
 
+	if ((e->command == RULE_ALLOW || e->command == RULE_BLOCK) && !check_possible_sender(text, why))
+		return false;
 	if (is_attachment_kind(text) && e->command == RULE_REMOVE)
 		value.is_kind = true;
 	if (value.is_kind)
@@ -217,7 +232,7 @@ static bool report_rule_change(const struct rule_edit *e, struct registry_remote
 	if (!registry_remote_run(registry, read_changed_rules, &r, why))
 		return false;
 	rule_rows_check_filters(&r.rows);
-	rule_rows_check_senders(&r.rows, &e->scope);
+	rule_rows_check_senders(&r.rows);
 	rule_rows_print(&r.rows);
 	return true;
 }

@@ -139,7 +139,7 @@ static bool run_rule_list(const struct args *a, struct fault *why)
 	if (!read_rule_page_options(a, &l, why) || !registry_remote_once(a->config, collect_listed_rules, &l, why))
 		return false;
 	rule_rows_check_filters(&l.rows);
-	rule_rows_check_senders(&l.rows, &l.asked);
+	rule_rows_check_senders(&l.rows);
 	rule_rows_print(&l.rows);
 	if (l.rows.count == 0)
 		printer_text(a->out, "There is no such rule.\n");

@@ -56,7 +56,7 @@ static void warn_about_allowed_senders(const struct senders_edit *e)
 	json_object_foreach (json_object_get(e->record, SENDER_LISTS_MEMBER), entry, value)
 		rule_rows_add_sender(&rows, &scope, bytes_of(entry),
 		                     &(struct sender_rule){ .action = sender_action_of(value) });
-	rule_rows_check_senders(&rows, &scope);
+	rule_rows_check_senders(&rows);
 	rule_rows_print_warnings(&rows);
 }
 

@@ -122,7 +122,18 @@ static bool mark_unvouched_senders(void *arg, struct registry_txn *t, struct fau
 	return true;
 }
 
-void rule_rows_check_senders(struct rule_rows *rows, const struct rule_scope *scope)
+static struct sender_evidence question_about_row(const struct rule_row *row)
+{
+	struct sender_evidence e = { .sender = row->value };
+
+	if (row->scope.kind == SCOPE_OF_USER)
+		e.user = row->scope.name;
+	else if (row->scope.kind == SCOPE_OF_DOMAIN)
+		e.domain = row->scope.name;
+	return e;
+}
+
+void rule_rows_check_senders(struct rule_rows *rows)
 {
 	const struct config *config = rows->args->config;
 	struct effect_check c = { .rows = rows };
@@ -132,12 +143,10 @@ void rule_rows_check_senders(struct rule_rows *rows, const struct rule_scope *sc
 		if (rows->at[i].action != SENDER_ALLOWED)
 			continue;
 		c.row_of[c.evidence_count] = &rows->at[i];
-		c.evidence[c.evidence_count++].sender = rows->at[i].value;
+		c.evidence[c.evidence_count++] = question_about_row(&rows->at[i]);
 	}
 	if (c.evidence_count > 0 && cluster_read(config, &c.cluster, &ignored)) {
-		sender_evidence_collect(config, &c.cluster, scope->kind == SCOPE_OF_USER ? scope->name : BYTES_NONE,
-		                        scope->kind == SCOPE_OF_DOMAIN ? scope->name : BYTES_NONE, c.evidence,
-		                        c.evidence_count);
+		sender_evidence_collect(config, &c.cluster, c.evidence, c.evidence_count);
 		(void)registry_remote_once(config, mark_unvouched_senders, &c, &ignored);
 	}
 	cluster_fini(&c.cluster);

@@ -52,7 +52,7 @@ void rule_rows_print_warnings(const struct rule_rows *rows);
 
 /* For the rules that need a filter which some host lacks. */
 void rule_rows_check_filters(struct rule_rows *rows);
-/* For allowed senders for whose mail to SCOPE nothing has vouched. */
-void rule_rows_check_senders(struct rule_rows *rows, const struct rule_scope *scope);
+/* For allowed senders for whose mail to their rule's scope nothing has vouched. */
+void rule_rows_check_senders(struct rule_rows *rows);
 
 #endif

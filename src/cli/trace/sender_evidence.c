@@ -35,45 +35,59 @@ static void count_judged_message(struct sender_evidence *e, const struct trace_l
 	}
 }
 
-/* SENDERS has the folded sender of each item. */
-static void count_for_senders(const struct trace_line *l, const struct bytes *senders, struct sender_evidence *evidence,
-                              size_t count)
+struct evidence_search {
+	const struct config *config;
+	struct sender_evidence *evidence;
+	struct bytes senders[SENDER_EVIDENCE_MAX]; /* the folded sender of each item */
+	size_t count;
+	struct map counted; /* by an item's index and a queue id */
+};
+
+static bool is_first_event_of_message(struct evidence_search *s, size_t index, struct bytes queue)
+{
+	struct buffer key = { 0 };
+	bool is_first;
+
+	if (queue.n == 0)
+		return true;
+	buffer_addf(&key, "%zu %.*s", index, BYTES_FMT(queue));
+	is_first = map_put(&s->counted, buffer_bytes(&key), s) == NULL;
+	buffer_fini(&key);
+	return is_first;
+}
+
+static void count_for_senders(struct evidence_search *s, const struct trace_line *l)
 {
 	struct buffer author = { 0 };
 
 	trace_sender_fold(l->text[TRACE_AUTHOR], &author);
 	for (struct bytes rest = buffer_bytes(&author); rest.n > 0; rest = trace_sender_widen(rest)) {
-		for (size_t i = 0; i < count; i++) {
-			if (bytes_equal(rest, senders[i]))
-				count_judged_message(&evidence[i], l);
+		for (size_t i = 0; i < s->count; i++) {
+			struct sender_evidence *e = &s->evidence[i];
+
+			if (!bytes_equal(rest, s->senders[i]) || !is_for_recipients(s->config, l, e->user, e->domain))
+				continue;
+			if (is_first_event_of_message(s, i, l->text[TRACE_QUEUE]))
+				count_judged_message(e, l);
 		}
 	}
 	buffer_fini(&author);
 }
 
-void sender_evidence_collect(const struct config *config, const struct cluster *c, struct bytes user,
-                             struct bytes domain, struct sender_evidence *evidence, size_t count)
+void sender_evidence_collect(const struct config *config, const struct cluster *c, struct sender_evidence *evidence,
+                             size_t count)
 {
-	struct story s = { .config = config, .timeout_ms = EVIDENCE_TIMEOUT_MS };
-	struct bytes senders[SENDER_EVIDENCE_MAX];
-	struct map counted = { 0 };
+	struct story story = { .config = config, .timeout_ms = EVIDENCE_TIMEOUT_MS };
+	struct evidence_search search = { .config = config, .evidence = evidence };
 
-	for (size_t i = 0; i < count; i++)
-		evidence[i] = (struct sender_evidence){ .sender = evidence[i].sender };
-	if (count > SENDER_EVIDENCE_MAX)
-		count = SENDER_EVIDENCE_MAX;
-	for (size_t i = 0; i < count; i++)
-		senders[i] = story_add_judged(&s, evidence[i].sender);
-	story_collect(&s, c);
-	for (const struct story_event *e = s.events; e < s.events + s.event_count; e++) {
-		const struct trace_line *l = &e->line;
-		const struct bytes queue = l->text[TRACE_QUEUE];
-
-		if (!bytes_equal_str(l->text[TRACE_VIA], "filter") || !is_for_recipients(config, l, user, domain))
-			continue;
-		if (queue.n == 0 || map_put(&counted, queue, &s) == NULL)
-			count_for_senders(l, senders, evidence, count);
+	search.count = count < SENDER_EVIDENCE_MAX ? count : SENDER_EVIDENCE_MAX;
+	for (size_t i = 0; i < search.count; i++)
+		search.senders[i] = story_add_judged(&story, evidence[i].sender);
+	story_collect(&story, c);
+	for (const struct story_event *e = story.events; e < story.events + story.event_count; e++) {
+		if (bytes_equal_str(e->line.text[TRACE_VIA], "filter"))
+			count_for_senders(&search, &e->line);
 	}
-	map_fini(&counted);
-	story_fini(&s);
+	map_fini(&search.counted);
+	story_fini(&story);
 }

@@ -4,7 +4,7 @@ import json
 import pytest
 
 import attached
-from internet import OUTSIDE, STRANGER, new_subject
+from internet import OUTSIDE, STRANGER, message, new_subject
 from roost import wait_for
 from strangers import SPAMMY, new_domain, refusal, send
 
@@ -54,9 +54,23 @@ def test_a_block_holds_for_mailboxes_and_forwarding_aliases(site, firm):
     assert site.stored(ann, site.deliver(ann))[0] == "Junk"
     assert f"the domain {firm} has blocked pat@example.net" in site.sh(f"roost trace --user {ann}")
     assert "no mailbox here" in refusal(site, "pat@example.net", f"out@{firm}", OUTSIDE)
+    for spelling in f'"out"@{firm}', f"out@{firm}.":
+        with site.smtp(source=OUTSIDE, helo="mx.example.net") as smtp:
+            assert [smtp.mail("pat@example.net")[0], smtp.docmd("RCPT", f"TO:<{spelling}>")[0]] == [250, 250]
+            assert smtp.data(message("pat@example.net", f"out@{firm}", new_subject()))[0] == 554
     subject = site.deliver([f"both@{firm}", other], To=other)
     assert site.stored(ann, subject)[0] == "Junk" and site.provider.received(outside, subject).spf == "pass"
     assert f"lost-{outside}" not in site.sh(f"roost trace {subject}@example.net")
+
+
+def test_an_allowed_senders_spam_is_forwarded_but_gains_nothing_at_another_domain(site, firm):
+    supplier, outside = new_domain(site, spf=None), f"{new_subject()}@example.net"
+    site.add_user(other := f"{new_subject()}@example.org")
+    site.sh(f"""roost alias add out@{firm} {outside}; roost rule allow {supplier} --domain {firm} --network {STRANGER}
+                roost alias add in@{firm} --forward {other}""")
+    subject = send(site, f"bills@{supplier}", [f"out@{firm}", "fred@example.org"], To=f"out@{firm}", **SPAMMY)
+    assert site.provider.received(outside, subject).spf == "pass" and site.stored("fred", subject)[0] == "Junk"
+    assert site.stored(other, send(site, f"bills@{supplier}", f"in@{firm}", **SPAMMY))[0] == "Junk"
 
 
 def test_a_domain_refuses_a_kind_of_attachment_for_itself_alone(site, firm):

@@ -73,3 +73,11 @@ def unpack(name, murder):
     with open(murder.users, "w") as f:
         f.writelines(scram_line(line.partition(":")[0], PASSWORD) + "stored-" + line for line in lines)
         f.write(scram_line(RESTRICTED, RESTRICTED_PASSWORD))
+
+
+def install(daemon, program):
+    """Restarts DAEMON, with its login process, from another PROGRAM."""
+    daemon.stop()
+    for process in daemon.daemons():
+        process.executable = program
+    daemon.start()

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+import attached
 import internet
 import scratch
 from activesync import FOLDERS, Phone
@@ -79,6 +80,13 @@ def test_posts_reach_all_members_and_pass_dmarc(site, mailman):
         assert (folder, stored["X-Spam-Flag"], stored["List-Post"]) == ("INBOX", None, f"<mailto:{LIST}>")
     assert site.stored("fred", site.deliver(f"postmaster@{LIST_DOMAIN}"))[0] == "INBOX"
     assert site.stored("fred", site.deliver(f"team-owner@{LIST_DOMAIN}"))[0] == "INBOX"
+
+
+def test_a_subscribers_rule_on_attachments_stops_no_other_copy(site, mailman):
+    site.sh("roost rule refuse .dwg --domain example.org")
+    subject, text = attached.mail(PAT, LIST, attached.part(name="plan.dwg"))
+    site.provider.send(PAT, LIST, text)
+    assert site.provider.received(PAT, subject).dmarc == "pass" and site.stored("fred", subject)[0] == "Junk"
 
 
 def test_spam_and_strangers_are_held(site, mailman):

@@ -10,6 +10,9 @@
 #define MAX_JUDGED_RECIPIENTS 50
 #define MAX_REFUSAL_DETAIL 100 /* bytes */
 
+/* What a rule decides for the outside addresses of an alias. */
+enum forwarding_ruling { FORWARDS_UNLESS_SPAM, FORWARDS_ALWAYS, FORWARDS_NEVER };
+
 /* A recipient of the envelope, which may lead to many mailboxes and outside addresses. */
 struct judged_address {
 	struct bytes address;
@@ -17,7 +20,7 @@ struct judged_address {
 	struct mail_verdict verdict; /* the most severe one */
 	size_t target_count, refusing_count, accepting_count;
 	bool is_ours;
-	bool stops_forwarding; /* a rule keeps the message from its outside addresses */
+	enum forwarding_ruling forwarding;
 };
 
 struct verdict_request {
@@ -31,8 +34,11 @@ struct verdict_request {
 	size_t count;
 };
 
+/* Postfix ignores a dot after the domain. */
 static void add_judged_address(struct verdict_request *r, struct bytes address)
 {
+	if (address.n > 0 && address.p[address.n - 1] == '.')
+		address.n--;
 	if (r->count < MAX_JUDGED_RECIPIENTS)
 		r->addresses[r->count++].address = address;
 	else
@@ -90,7 +96,17 @@ static void read_verdict_request(struct verdict_request *r, struct bytes key)
 	text[TRACE_VERIFIED] = bytes_of(r->facts.verified.n > 0 ? "yes" : "no");
 }
 
-/* TARGET is NULL if the address is another site's, or leads nowhere. */
+static enum forwarding_ruling forwarding_ruling_of(enum mail_reason reason)
+{
+	if (reason == WHY_ALLOWED || reason == WHY_ADMITTED)
+		return FORWARDS_ALWAYS;
+	if (reason == WHY_BLOCKED || reason == WHY_ATTACHMENT)
+		return FORWARDS_NEVER;
+	return FORWARDS_UNLESS_SPAM;
+}
+
+/* TARGET is NULL if the address is another site's, or leads nowhere. Forwarded spam stays marked, because it may reach
+ * a mailbox of the site whose rules do not allow the sender. */
 static void judge_target(struct verdict_request *r, struct registry_txn *t, struct judged_address *j,
                          const struct address_target *target)
 {
@@ -107,9 +123,10 @@ static void judge_target(struct verdict_request *r, struct registry_txn *t, stru
 	j->user = j->target_count == 0 ? recipient.user : BYTES_NONE;
 	j->target_count++;
 	j->refusing_count += v.outcome == MAIL_REFUSED;
-	j->accepting_count += v.reason == WHY_ALLOWED || v.reason == WHY_ADMITTED;
-	if (target != NULL && target->kind == TARGET_FORWARD && (v.reason == WHY_BLOCKED || v.reason == WHY_ATTACHMENT))
-		j->stops_forwarding = true;
+	if (target != NULL && target->kind == TARGET_FORWARD)
+		j->forwarding = forwarding_ruling_of(v.reason);
+	else if (v.reason == WHY_ALLOWED || v.reason == WHY_ADMITTED)
+		j->accepting_count++;
 }
 
 static enum fe_address_result judge_address(struct fe_lookup *l, struct verdict_request *r, struct judged_address *j)
@@ -200,8 +217,10 @@ static void write_acceptance(struct buffer *to, const struct verdict_request *r)
 
 	buffer_add_str(to, is_allowed_by_all(r) ? "allow" : "accept");
 	for (size_t i = 0; i < r->count; i++) {
-		if (r->addresses[i].stops_forwarding)
-			buffer_addf(to, " %zu", i + 1);
+		const enum forwarding_ruling forwarding = r->addresses[i].forwarding;
+
+		if (forwarding != FORWARDS_UNLESS_SPAM)
+			buffer_addf(to, " %c%zu", forwarding == FORWARDS_ALWAYS ? '+' : '-', i + 1);
 		if (r->addresses[i].is_ours)
 			has_local_recipient = true;
 	}

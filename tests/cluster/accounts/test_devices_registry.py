@@ -148,6 +148,14 @@ def test_devices_belong_to_their_domain(m):
     m.roost("domain", "resume", "one.example")
     assert session.ask("MAIL").startswith("421 ") and session_of(m, "fax@one.example", "chosen by hand").ask("MAIL") == "OK"
 
+    record = m.registry.get("devices/one.example")
+    m.registry.put("devices/one.example", {**record, "devices": [{**record["devices"][0], "held": True}]})  # as a restore leaves it
+    registry.wait_for_copies(m)
+    assert log_in(m, "fax@one.example", "chosen by hand") is None and at_port_25(m, "fax@one.example").startswith("450 ")
+    boss.refused(403, "PATCH", "/devices/fax@one.example", {"confirm": True})
+    admin.patch("/devices/fax@one.example", {"confirm": True})
+    assert log_in(m, "fax@one.example", "chosen by hand")
+
     record = m.registry.get("devices/two.example")
     count = "sent/" + record["devices"][0]["id"]
     assert at_port_25(m, "fax@two.example", state="END-OF-MESSAGE", count=1) == "DUNNO"

@@ -117,6 +117,12 @@ def test_the_narrowest_list_wins_at_the_port_at_the_delivery_and_in_a_trial(m, f
     rule(m, "remove", "shop.example", "news.shop.example", "--site")
     assert filed(m, "fred@example.org", "pat@shop.example") == "INBOX"
 
+    # The site's block of a top-level domain spares its own users, but not a single address.
+    rule(m, "block", "example", bob, "--site")
+    authors = "pat@shop.example", ann, ann.upper(), bob
+    assert [filed(m, "fred@example.org", author) for author in authors] == ["Junk", "INBOX", "INBOX", "Junk"]
+    rule(m, "remove", "example", bob, "--site")
+
 
 def test_a_network_vouches_for_one_sender_in_one_scope(m, firm):
     ann, author = f"ann@{firm}", "bills@supplier.example"
@@ -128,6 +134,9 @@ def test_a_network_vouches_for_one_sender_in_one_scope(m, firm):
     assert "neither SPF nor DKIM" in entry["no_effect"] and entry["last_client"] == SUPPLIER
     assert m.json("rule", "allow", "supplier.example", "--user", f"bob@{firm}")["rules"][0]["no_effect"] is None
     assert answer(m, ann, author=author, finding="score", clear_spam=True) == "refuse"
+    rule(m, "allow", "supplier.example", "--domain", "example.org")
+    assert [entry["no_effect"] for entry in m.json("rule", "list", "--match", "supplier")["rules"]] == [None]
+    rule(m, "remove", "supplier.example", "--domain", "example.org")
 
     rule(m, "allow", "supplier.example", "--domain", firm, "--network", "2001:db8::/48")
     assert m.json("rule", "list", "--domain", firm)["rules"][0]["last_client"] == SUPPLIER
@@ -137,6 +146,8 @@ def test_a_network_vouches_for_one_sender_in_one_scope(m, firm):
     spam = {"finding": "score", "clear_spam": True}
     assert answer(m, ann, author=author, **spam) == answer(m, ann, author=author, client="2001:db8::1", **spam) == "allow local"
     assert answer(m, ann, "fred@example.org", author=author, **spam) == "accept local"
+    assert [answer(m, *count * [ann], author=author, **spam) for count in (50, 51)] == ["allow local", "accept local"]
+    assert answer(m, ann, author=author, more=True, **spam) == "accept local"
     for recipient, facts in (ann, {"client": "198.51.101.7"}), (ann, {"author": "pat@post.example"}), (ann, {"own_author": True}), ("fred@example.org", {}):
         assert answer(m, recipient, **{"author": author, **spam, **facts}) == "refuse"
     marked = f"X-Spam-Flag: YES\r\nX-Roost-Filter: client={SUPPLIER}; finding=policy\r\n"
@@ -194,8 +205,10 @@ def test_a_domains_rules_cover_its_aliases_and_folders_and_end_with_it(m, firm):
     m.alias("add", f"boss@{firm}", "fred")
     rule(m, "block", "post.example", "--domain", firm)
     rule(m, "refuse", ".iso", "--domain", firm)
-    assert answer(m, "fred@example.org", f"out@{firm}") == "accept 2 local"
+    assert answer(m, "fred@example.org", f"out@{firm}") == answer(m, "fred@example.org", f"out@{firm}.") == "accept -2 local"
     assert answer(m, f"out@{firm}", author="pat@other.example") == "accept local"
+    rule(m, "allow", "friend.example", "--domain", firm)
+    assert answer(m, f"out@{firm}", author="pat@friend.example", verified="pat@friend.example", finding="score") == "accept +1 local"
     assert [filed(m, "fred@example.org", "pat@post.example", to=to) for to in (f"boss@{firm}", None)] == ["Junk", "INBOX"]
     assert [event["reason"] for event in decisions(m, deliver(m, f"sales@{firm}", "pat@post.example"))] == ["blocked"]
     assert tried(m, f"sales@{firm}", "pat@post.example")[1] == tried(m, f"out@{firm}", "pat@post.example")[1] == "blocked"
@@ -210,6 +223,7 @@ def test_bad_input_changes_nothing(m, firm):
     file.write_bytes(b"\xef\xbb\xbf# spam\r\none.example\r\n\r\nnot an address\r\n")
     for words, cause in [(["block", "--file", file], "line 4: a sender has the form"), (["block", "fine.example", "a@b@c"], "operand 2"),
                          (["block", firm], "between your own users"), (["block", "example"], "between your own users"),
+                         (["block", SUPPLIER], "not an IP address"), (["allow", "Executables"], "can only be refused"),
                          (["refuse", "archives"], "a kind is"), (["refuse", ".tar.gz"], "a kind is"), (["refuse", ".001"], "a kind is"),
                          (["remove", "one.example"], "neither allowed nor blocked"), (["remove", ".iso"], "no rule for .iso"),
                          *((["allow", "one.example", "--network", wide], "too wide") for wide in ("0.0.0.0/0", "10.0.0.0/19", "::/47", "::ffff:0:0/96")),

@@ -18,13 +18,6 @@ def set_quota(m, limit):
         assert admin.setquota("user/bob", limit)[0] == "OK"
 
 
-def install(daemon, executable):
-    daemon.stop()
-    for process in daemon.daemons():
-        process.executable = executable
-    daemon.start()
-
-
 @pytest.mark.parametrize("last", ["member", "frontend"])
 def test_an_alias_is_split_when_the_last_daemon_is_upgraded(last):
     release = released.executable(released.LAST)
@@ -42,14 +35,14 @@ def test_an_alias_is_split_when_the_last_daemon_is_upgraded(last):
         waiting = Queued(m, note("waits"), [TEAM]).attempt()
         assert waiting.waiting == [TEAM]
 
-        install(old, ROOST)
+        released.install(old, ROOST)
         wait_for(lambda: sorted(map(mailbox_of, expand(m, TEAM))) == ["bob", "fred"], "the alias is split")
         m.wait_master()
         set_quota(m, "()")
         assert not waiting.attempt().waiting and [m.copies(waiting.text, f"user/{user}") for user in ("fred", "bob")] == [1, 1]
 
         if last == "frontend":
-            install(old, release)
+            released.install(old, release)
             wait_for(lambda: expand(m, TEAM) == [TEAM], "the alias is whole again after a host has gone back")
     finally:
         m.stop()
@@ -71,7 +64,7 @@ def test_a_removed_older_daemon_changes_no_id_while_the_directory_is_away():
         registry.wait_for_copies(m)
         queued = Queued(m, note("repeated"), ["fred@example.org"]).attempt(loses_replies=True)
         m.mupdate.stop()
-        install(m.front, ROOST)
+        released.install(m.front, ROOST)
         wait_for(lambda: not queued.attempt().waiting, "the frontend delivers without the directory")
         assert m.copies(queued.text, "user/fred") == 1
     finally:

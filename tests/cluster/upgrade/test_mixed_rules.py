@@ -10,13 +10,6 @@ NAMING = {"virtdomains": "userid", "defaultdomain": "example.org"}
 CHANGES = ("block", "ads.example", "--site"), ("device", "fax@example.org", "--network", "192.0.2.40")
 
 
-def install(daemon, executable):
-    daemon.stop()
-    for process in daemon.daemons():
-        process.executable = executable
-    daemon.start()
-
-
 @pytest.mark.parametrize("kind", ["member", "directory"])
 def test_no_rule_is_accepted_that_a_daemon_would_ignore(kind):
     def refusals():
@@ -32,12 +25,12 @@ def test_no_rule_is_accepted_that_a_daemon_would_ignore(kind):
         m.roost("rule", "block", "ads@example.net", "--user", "fred")
         assert "ads@example.net" in m.roost("user", "senders", "fred")
 
-        install(old, ROOST)
+        released.install(old, ROOST)
         wait_for(lambda: refusals() == [0, 0], "the upgrade is known")
         assert "ads.example" in m.roost("rule", "list") and "fax@example.org" in m.roost("rule", "device-list")
 
         if kind == "member":
-            install(old, release)
+            released.install(old, release)
             wait_for(lambda: refusals() == [1, 1], "a host has gone back")
     finally:
         m.stop()

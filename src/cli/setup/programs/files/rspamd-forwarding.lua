@@ -144,11 +144,30 @@ local function may_be_list_post(task, sender)
   return task:cache_get('roost_only_fails_policy') and sender ~= '' and task:has_symbol('R_SPF_ALLOW')
 end
 
--- The FORWARDERS that a rule keeps from forwarding this message.
-local function stopped_forwarders(task, forwarders)
-  local stopped, addresses = {}, task:cache_get('roost_unforwarded') or {}
+local function has_stopping_rule(may_forward)
+  for _, is_permitted in pairs(may_forward) do
+    if not is_permitted then
+      return true
+    end
+  end
+  return false
+end
+
+-- The FORWARDERS that must not forward this message. Spam leaves only for a recipient that allows its sender, and never
+-- with an unverified author for which the new sender WOULD_PASS_DMARC.
+local function stopped_forwarders(task, forwarders, is_unwanted, would_pass_dmarc)
+  local stopped, may_forward = {}, task:cache_get('roost_may_forward') or {}
+  local is_forgery = would_pass_dmarc and not task:cache_get('roost_verified_from')
   for _, forwarder in ipairs(forwarders) do
-    if forwarder.address and addresses[forwarder.address] then
+    local is_stopped
+    if not forwarder.address then
+      is_stopped = is_unwanted or has_stopping_rule(may_forward)
+    elseif is_unwanted then
+      is_stopped = is_forgery or not may_forward[forwarder.address]
+    else
+      is_stopped = may_forward[forwarder.address] == false
+    end
+    if is_stopped then
       table.insert(stopped, forwarder)
     end
   end
@@ -166,11 +185,11 @@ local function plan_incoming(task, finish)
     with_new_sender(task, function(sender)
       with_author_in(task, roost.registered_domain((sender or ''):match('[^@]*$')), function(would_pass_dmarc)
         finish(function()
-          if roost.is_spam(task) and (would_pass_dmarc or not may_be_list_post(task, sender)) then
+          local is_unwanted = roost.is_spam(task) and (would_pass_dmarc or not may_be_list_post(task, sender))
+          local stopped = stopped_forwarders(task, forwarders, is_unwanted, would_pass_dmarc)
+          if is_unwanted and #stopped == #forwarders then
             return keep_spam_here(task, forwarders)
-          end
-          local stopped = stopped_forwarders(task, forwarders)
-          if #stopped > 0 then
+          elseif #stopped > 0 then
             keep_spam_here(task, stopped)
           end
           if count_own_seals(task) >= MAX_OWN_SEALS then

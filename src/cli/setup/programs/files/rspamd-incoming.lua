@@ -147,20 +147,21 @@ local function judge_incoming(task, action)
       return refuse(task, answer.text)
     end
     add_field(task, 'X-Roost-Filter', verdict.field(facts))
-    task:cache_set('roost_unforwarded', answer.unforwarded)
+    task:cache_set('roost_may_forward', answer.may_forward)
     task:cache_set('roost_only_fails_policy', facts.finding == 'policy')
     accept(task, facts.finding ~= nil and not answer.is_allowed)
   end)
 end
 
--- A redirect is refused for no attachment, because its user may have kept no copy. A local recipient gets it as spam.
+-- A redirect is refused for no attachment, because its user may have kept no copy. Nor is a list's post, which has other
+-- subscribers. A local recipient gets these as spam.
 local function judge_own(task)
   local facts, is_suspect = verdict.facts(task), task:cache_get('roost_is_suspect') == true -- see resent.lua
   local is_redirect = roost.way(task) == 'site' and task:has_header('X-Roost-Redirected-By')
   if roost.way(task) == 'local' or not facts.extensions and not facts.virus then
     return accept(task, is_suspect)
   end
-  if is_redirect and not facts.virus then
+  if (is_redirect or roost.way(task) == 'lists') and not facts.virus then
     add_field(task, 'X-Roost-Filter', verdict.field(facts))
     return accept(task, is_suspect)
   end

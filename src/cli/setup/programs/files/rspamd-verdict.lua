@@ -107,7 +107,8 @@ local function write_request(task, facts)
 end
 
 -- Calls CALLBACK with a table. After `is_refused` it may have the reply's `text`. Otherwise `is_allowed` means that all
--- recipients allow the sender, `is_local` that one is the site's, and the set `unforwarded` has those that must not forward.
+-- recipients allow the sender, and `is_local` that one is the site's. `may_forward` has true or false for each recipient
+-- whose forwarding a rule decides.
 function verdict.ask(task, facts, callback)
   local request, named = write_request(task, facts)
   roost.lookup(task, 'verdict', request, function(value)
@@ -115,9 +116,9 @@ function verdict.ask(task, facts, callback)
     if action == 'refuse' then
       return callback { is_refused = true, text = rest ~= '' and rest or nil }
     end
-    local answer = { is_allowed = action == 'allow', is_local = rest:find('local') ~= nil, unforwarded = {} }
-    for position in rest:gmatch('%d+') do
-      answer.unforwarded[named[tonumber(position)]] = true
+    local answer = { is_allowed = action == 'allow', is_local = rest:find('local') ~= nil, may_forward = {} }
+    for sign, position in rest:gmatch('([+-])(%d+)') do
+      answer.may_forward[named[tonumber(position)]] = sign == '+'
     end
     callback(answer)
   end)

@@ -62,11 +62,11 @@ static json_t *describe_story(const json_t *story)
 static json_t *trace(struct api_call *call)
 {
 	const bool is_search = api_text(call, "user") != NULL || api_text(call, "from") != NULL ||
-	                       api_text(call, "subject") != NULL;
+	                       api_text(call, "to") != NULL || api_text(call, "subject") != NULL;
 	json_t *story, *result;
 
 	if ((api_text(call, "id") != NULL) + (api_text(call, "mailbox") != NULL) + is_search != 1)
-		return api_fail(call, 422, "send either id or mailbox, or search with user, from and subject");
+		return api_fail(call, 422, "send either id or mailbox, or search with user, from, to and subject");
 	/* The command fails if it finds nothing, or if a host does not answer. */
 	story = result_or_partial(call, api_run_route(call), "hosts");
 	if (story == NULL)
@@ -100,7 +100,7 @@ static json_t *get_recording(struct api_call *call)
 const struct api_route trace_routes[] = {
 	{ "GET", "/trace", "traceMail", "Show what has happened to a message, a mailbox or a user's mail",
 	  .description = "The result has the newest 1,000 events, the oldest first. `complete` is false if a host did "
-	                 "not answer, or if events are missing. `user`, `from` and `subject` can be combined. "
+	                 "not answer, or if events are missing. `user`, `from`, `to` and `subject` can be combined. "
 	                 "`records_mta` is true if the trace includes Postfix's events.",
 	  .scope = "trace",
 	  .inputs = API_INPUTS(
@@ -108,6 +108,7 @@ const struct api_route trace_routes[] = {
 		{ .name = "mailbox", .help = "The name of a mailbox, such as `user/fred/Work`.", .as = "--mailbox" },
 		{ .name = "user", .help = "A user who has received, sent or changed mail, or whose commands were refused.", .as = "--user" },
 		{ .name = "from", .help = "An address or a domain, of the envelope sender or in `From`.", .as = "--from" },
+		{ .name = "to", .help = "An address, such as an alias, or a domain, to which the mail was sent.", .as = "--to" },
 		{ .name = "subject", .help = "A part of the subject. Subjects are recorded only with `trace_subjects`.", .as = "--subject" }),
 	  .result = "{events:[{time:time host:string event:string text:string message_id?:string queue_id?:string "
 	            "delivery_id?:string from?:string to?:string user?:string mailbox?:string uid?:integer "

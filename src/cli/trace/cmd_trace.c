@@ -37,7 +37,8 @@ static void begin_with_search(struct story *s, const struct args *a)
 	if (user != NULL && !cluster_spell_user(s->config, bytes_of(user), &name, &why))
 		(void)fprintf(stderr, "warning: the user's name may be stored in another spelling: %s\n", why.what);
 	story_add_search(s, arena_copy(&s->arena, name.n > 0 ? buffer_bytes(&name) : bytes_of(user)),
-	                 bare_sender(bytes_of(args_text(a, "--from"))), bytes_of(args_text(a, "--subject")));
+	                 bare_sender(bytes_of(args_text(a, "--from"))), bare_sender(bytes_of(args_text(a, "--to"))),
+	                 bytes_of(args_text(a, "--subject")));
 	buffer_fini(&name);
 }
 
@@ -70,13 +71,16 @@ static int tell_story(struct story *s, bool is_json)
 
 static bool check_trace(const struct args *a, struct fault *why)
 {
-	const bool is_search = args_has(a, "--user") || args_has(a, "--from") || args_has(a, "--subject");
+	const bool is_search = args_has(a, "--user") || args_has(a, "--from") || args_has(a, "--to") ||
+	                       args_has(a, "--subject");
 
 	if (a->count + args_has(a, "--mailbox") + is_search != 1)
 		return fault_set(why, FAULT_CLIENT,
-		                 "give either ID or --mailbox, or search with --user, --from and --subject");
+		                 "give either ID or --mailbox, or search with --user, --from, --to and --subject");
 	if (bytes_ends(bare_sender(bytes_of(args_text(a, "--from"))), BYTES_LIT("@")))
 		return fault_set(why, FAULT_CLIENT, "a sender has the form name@example.org or example.org");
+	if (bytes_ends(bare_sender(bytes_of(args_text(a, "--to"))), BYTES_LIT("@")))
+		return fault_set(why, FAULT_CLIENT, "a recipient has the form name@example.org or example.org");
 	return true;
 }
 
@@ -109,9 +113,9 @@ const struct cli_command roost_trace = {
 	.operands = "[ID]",
 	.usage = "ID [--json] [-C FILE | --murder DIR]\n"
 	         "--mailbox NAME [--json] [-C FILE | --murder DIR]\n"
-	         "[--user NAME] [--from SENDER] [--subject TEXT] [--json] [-C FILE | --murder DIR]",
+	         "[--user NAME] [--from SENDER] [--to RECIPIENT] [--subject TEXT] [--json] [-C FILE | --murder DIR]",
 	.description = "Collects the records of all frontends and members. ID is a Message-ID, the id in an LMTP "
-	               "reply, or the MTA's queue id. The options `--user`, `--from` and `--subject` can be combined, and "
+	               "reply, or the MTA's queue id. The options `--user`, `--from`, `--to` and `--subject` can be combined, and "
 	               "ignore the case of letters.\n\n"
 	               "The exit status is 1 if nothing was found, and 3 if a host did not respond or runs a version "
 	               "that is too old.",
@@ -126,6 +130,8 @@ const struct cli_command roost_trace = {
 		{ .name = "--from", .value = "SENDER", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "List the mail from this address, or from this domain and its subdomains. It may be the sender "
 		          "of the envelope or the one in `From`." },
+		{ .name = "--to", .value = "RECIPIENT", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "List the mail to this address, such as an alias, or to this domain and its subdomains." },
 		{ .name = "--subject", .value = "TEXT", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "List the mail whose subject contains this text. Subjects are recorded only with `trace_subjects`." },
 		OPTION_JSON,

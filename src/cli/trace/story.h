@@ -61,8 +61,8 @@ struct story {
 	bool is_of_recording;
 	bool is_of_frontends; /* the members are not asked */
 	uint64_t timeout_ms;  /* for each response by HTTP; 0: the usual one */
-	/* Only events that match these are wanted, unless they are empty. SENDER is folded (trace_sender.h). */
-	struct bytes user, sender, subject;
+	/* Only events that match these are wanted, unless they are empty. The addresses are folded (trace_sender.h). */
+	struct bytes user, sender, recipient, subject;
 	bool has_folded_terms;     /* in the next round */
 	struct buffer older_terms; /* replace those at a host that does not know them */
 	bool is_cut;               /* not everything was followed */
@@ -91,7 +91,8 @@ void story_add_name(struct story *s, struct bytes name);
 void story_add_mailbox(struct story *s, struct bytes mailbox);
 /* The events that match USER, SENDER and a part of their SUBJECT. All but one may be empty. They are borrowed until
  * story_fini(). SENDER is an address or a domain. */
-void story_add_search(struct story *s, struct bytes user, struct bytes sender, struct bytes subject);
+void story_add_search(struct story *s, struct bytes user, struct bytes sender, struct bytes recipient,
+                      struct bytes subject);
 /* The frontends' decisions about mail whose author is SENDER. Returns its folded form, which belongs to S. */
 struct bytes story_add_judged(struct story *s, struct bytes sender);
 /* The recorded commands of the account with this id. */

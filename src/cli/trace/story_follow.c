@@ -51,18 +51,22 @@ static struct bytes folded_story_sender(struct story *s, struct bytes sender)
 	return arena_adopt(&s->arena, &folded);
 }
 
-/* The hosts are asked for only one of the three, which earlier releases know if it is the user. */
-void story_add_search(struct story *s, struct bytes user, struct bytes sender, struct bytes subject)
+/* The hosts are asked for only one of the four, which earlier releases know if it is the user. */
+void story_add_search(struct story *s, struct bytes user, struct bytes sender, struct bytes recipient,
+                      struct bytes subject)
 {
 	s->is_of_mailbox = true;
 	s->user = user;
 	s->sender = folded_story_sender(s, sender);
+	s->recipient = folded_story_sender(s, recipient);
 	s->subject = subject;
 	s->has_folded_terms = user.n == 0;
 	if (user.n > 0) {
 		(void)add_story_term(s, "user", user, 0);
 	} else if (subject.n > 0) {
 		(void)add_story_term(s, "subject", subject, 0);
+	} else if (sender.n == 0) {
+		(void)add_story_term(s, "recipient", recipient, 0);
 	} else {
 		(void)add_story_term(s, "sender", sender, 0);
 		buffer_add_str(&s->older_terms, "from ");
@@ -223,7 +227,7 @@ static void hide_repeated_verdicts(struct story *s)
 
 void story_follow(struct story *s)
 {
-	const bool is_search = s->user.n + s->sender.n + s->subject.n > 0;
+	const bool is_search = s->user.n + s->sender.n + s->recipient.n + s->subject.n > 0;
 
 	for (size_t round = 0; s->terms.n > 0 && round < STORY_ROUNDS_MAX; round++) {
 		story_ask(s);

@@ -13,7 +13,7 @@ static bool search_at_host(struct story_host *h)
 		return false;
 	h->terms = buffer_bytes(&s->terms);
 	if (!h->link.has_folded_terms) {
-		h->is_limited = s->sender.n + s->subject.n > 0;
+		h->is_limited = s->sender.n + s->recipient.n + s->subject.n > 0;
 		if (s->has_folded_terms)
 			h->terms = buffer_bytes(&s->older_terms);
 	}

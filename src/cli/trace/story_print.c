@@ -247,7 +247,8 @@ static void write_story_host(const struct story_host *h, struct buffer *to)
 	} else if (h->state == HOST_FAILED) {
 		buffer_addf(to, "NO ANSWER: %s", h->why.what);
 	} else if (h->is_limited) {
-		buffer_add_str(to, "LIMITED: its version finds only the exact envelope sender, and no subjects");
+		buffer_add_str(
+			to, "LIMITED: its version finds only the exact envelope sender, and no recipients or subjects");
 	} else if (h->oldest_us == 0) {
 		buffer_add_str(to, "empty");
 	} else {
@@ -276,7 +277,7 @@ void story_write_text(const struct story *s, struct buffer *to)
 		write_header_fields(s, to);
 	write_story_events(s, to, width);
 	if (s->event_count == 0)
-		buffer_add_str(to, "Nothing was found.\n");
+		buffer_addf(to, "Nothing was found.%s\n", s->user.n > 0 ? " For an alias, search with --to." : "");
 	else if (!s->is_of_mailbox)
 		write_story_places(s, to);
 	if (s->is_cut)

@@ -1,5 +1,5 @@
-/* story_select.c - selects the events for a search by user, sender and subject. The hosts are asked for one of these,
- * and then for the other events of the messages that were found. */
+/* story_select.c - selects the events for a search by user, sender, recipient and subject. The hosts are asked for one
+ * of these, and then for the other events of the messages that were found. */
 #include "story.h"
 
 #include "mime.h"
@@ -69,17 +69,38 @@ static bool is_of_wanted_sender(const struct story *s, const struct trace_line *
 	       trace_sender_includes(s->sender, l->text[TRACE_AUTHOR]);
 }
 
+static bool is_for_wanted_recipient(const struct story *s, const struct trace_line *l)
+{
+	return s->recipient.n == 0 || trace_sender_includes(s->recipient, l->text[TRACE_TO]);
+}
+
+/* Postfix replaces an alias by its targets, so only the first events of a delivery name the alias. */
+static void find_wanted_deliveries(struct story *s, struct map *names_r)
+{
+	for (size_t i = 0; s->recipient.n > 0 && i < s->event_count; i++) {
+		const struct trace_line *l = &s->events[i].line;
+
+		if (delivery_name_of(l).n > 0 && is_for_wanted_recipient(s, l))
+			(void)map_put(names_r, delivery_name_of(l), s);
+	}
+}
+
 void story_keep_wanted_events(struct story *s)
 {
+	struct map deliveries = { 0 };
 	size_t kept = 0;
 
+	find_wanted_deliveries(s, &deliveries);
 	for (size_t i = 0; i < s->event_count; i++) {
 		const struct trace_line *l = &s->events[i].line;
 
 		if (!is_of_wanted_user(s, l) || !is_of_wanted_sender(s, l))
 			continue;
+		if (!is_for_wanted_recipient(s, l) && map_get(&deliveries, delivery_name_of(l)) == NULL)
+			continue;
 		if (mime_casemap_contains(l->text[TRACE_SUBJECT], s->subject))
 			s->events[kept++] = s->events[i];
 	}
 	s->event_count = kept;
+	map_fini(&deliveries);
 }

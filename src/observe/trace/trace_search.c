@@ -54,12 +54,12 @@ static bool add_exact_term(struct trace_search *s, struct bytes kind, struct byt
 	return true;
 }
 
-static void add_sender_term(struct trace_search *s, struct map *senders, struct bytes value)
+static void add_address_term(struct trace_search *s, struct map *addresses, struct bytes value)
 {
 	struct buffer folded = { 0 };
 
 	trace_sender_fold(percent_decode(value, &s->arena), &folded);
-	(void)map_put(senders, buffer_bytes(&folded), s);
+	(void)map_put(addresses, buffer_bytes(&folded), s);
 	buffer_fini(&folded);
 }
 
@@ -78,9 +78,11 @@ bool trace_search_add(struct trace_search *s, struct bytes term)
 	if (value.n == 0 || s->count == TRACE_TERMS_MAX)
 		return false;
 	if (term.n == 0 && bytes_equal_str(kind, "sender"))
-		add_sender_term(s, &s->senders, value);
+		add_address_term(s, &s->senders, value);
 	else if (term.n == 0 && bytes_equal_str(kind, "judged"))
-		add_sender_term(s, &s->judged, value);
+		add_address_term(s, &s->judged, value);
+	else if (term.n == 0 && bytes_equal_str(kind, "recipient"))
+		add_address_term(s, &s->recipients, value);
 	else if (term.n == 0 && bytes_equal_str(kind, "subject") && s->subject.n == 0)
 		add_subject_term(s, value);
 	else if (!add_exact_term(s, kind, value, term))
@@ -112,12 +114,13 @@ static struct bytes folded_field(struct trace_search *s, struct bytes text, enum
 	return buffer_bytes(&s->folded);
 }
 
-static bool has_sender_in(struct trace_search *s, struct bytes text, enum trace_text field, const struct map *senders)
+static bool has_address_in(struct trace_search *s, struct bytes text, enum trace_text field,
+                           const struct map *addresses)
 {
-	if (senders->n == 0)
+	if (addresses->n == 0)
 		return false;
 	for (struct bytes rest = folded_field(s, text, field); rest.n > 0; rest = trace_sender_widen(rest)) {
-		if (map_get(senders, rest) != NULL)
+		if (map_get(addresses, rest) != NULL)
 			return true;
 	}
 	return false;
@@ -127,9 +130,11 @@ static bool matches_folded_term(struct trace_search *s, struct bytes text)
 {
 	struct bytes subject;
 
-	if (has_sender_in(s, text, TRACE_FROM, &s->senders) || has_sender_in(s, text, TRACE_AUTHOR, &s->senders))
+	if (has_address_in(s, text, TRACE_FROM, &s->senders) || has_address_in(s, text, TRACE_AUTHOR, &s->senders))
 		return true;
-	if (s->judged.n > 0 && is_line_of_kind(text, TRACE_JUDGED) && has_sender_in(s, text, TRACE_AUTHOR, &s->judged))
+	if (s->judged.n > 0 && is_line_of_kind(text, TRACE_JUDGED) && has_address_in(s, text, TRACE_AUTHOR, &s->judged))
+		return true;
+	if (has_address_in(s, text, TRACE_TO, &s->recipients))
 		return true;
 	if (s->subject.n == 0)
 		return false;
@@ -255,6 +260,7 @@ void trace_search_fini(struct trace_search *s)
 	map_fini(&s->terms);
 	map_fini(&s->senders);
 	map_fini(&s->judged);
+	map_fini(&s->recipients);
 	buffer_fini(&s->folded);
 	arena_fini(&s->arena);
 	buffer_fini(&s->found);

@@ -10,14 +10,14 @@
 #define TRACE_FEW_TERMS 8
 /* A daemon names these terms in a field of its responses, because releases up to 0.5.0 refuse them. */
 #define TRACE_FOLDED_TERMS_FIELD "Roost-Terms"
-#define TRACE_FOLDED_TERMS "sender judged subject"
+#define TRACE_FOLDED_TERMS "sender judged subject recipient"
 
 /* Zeroed at first. */
 struct trace_search {
 	struct arena arena;
-	struct map terms;           /* those that are compared exactly, by their escaped value */
-	struct map senders, judged; /* sets of folded senders */
-	struct bytes subject;       /* folded */
+	struct map terms;                       /* those that are compared exactly, by their escaped value */
+	struct map senders, judged, recipients; /* sets of folded addresses and domains */
+	struct bytes subject;                   /* folded */
 	size_t count, exact_count;
 	struct bytes first[TRACE_FEW_TERMS];  /* values of exact terms */
 	bool wants_refusals, wants_recording; /* a term is of a user; of a recording */

@@ -30,7 +30,7 @@ function subjectsAreOff() {
 }
 
 function nothingFound({ records_mta }) {
-	return empty("Nothing was found. Try the sender's domain alone, or the user who expects the message. ", records_mta
+	return empty("Nothing was found. Try the sender's domain alone, the address that they have used, such as an alias, or the user who expects the message. ", records_mta
 		? "Refused mail is recorded too, so a recent message that none of these searches finds has probably not reached this site. Ask its sender for a notice of non-delivery."
 		: "If the message never reached Roost, look in the MTA's log.");
 }
@@ -75,17 +75,18 @@ export function tracePage({ query }) {
 		rememberQuery(search);
 		replace(results, loaded(() => get("/trace", search), trace => render(search, trace)));
 	}
-	function submit({ from = "", user = "", subject = "" }) {
-		if (!from && !user && !subject)
-			throw new Error("Enter a sender, a user or a subject.");
-		show(withoutEmpty({ from, user, subject }));
+	function submit({ from = "", to = "", user = "", subject = "" }) {
+		if (!from && !to && !user && !subject)
+			throw new Error("Enter a sender, a recipient, a user or a subject.");
+		show(withoutEmpty({ from, to, user, subject }));
 	}
 	if (lookup)
 		show({ [lookup]: query[lookup] });
-	else if (query.from || query.user || query.subject)
+	else if (query.from || query.to || query.user || query.subject)
 		submit(query);
 	const fields = [
 		field("Sender or domain", "from", { value: query.from }),
+		field("Sent to the address", "to", { value: query.to }),
 		field("User", "user", { value: query.user }),
 		field("Subject contains", "subject", { value: query.subject }),
 	];

@@ -78,6 +78,12 @@ def test_mail_is_found_and_explained(site):
     text = shown(site, "BILL")
     assert "because its spam score is too high; spam score 17.30, from the filter's rules BAYES_SPAM(5.1) R_SPF_NA(0.5)\n" in text
     assert "roost rule allow billing@supplier.example --network 192.0.2.66 --domain one.example\n" in text
+    judged(site.port, "INFO", "a@asks.example", ANN, to="Info@one.example", outcome="accept")
+    send(site, "INFO", "a@asks.example", [ANN], "Subject: question")
+    for search in ("--to", "info@ONE.example"), ("--to", "info@one.example", "--from", "asks.example"):
+        assert found(site, *search) == [("message.delivered", "INFO"), ("message.judged", "INFO"), ("message.relayed", "INFO")]
+    assert found(site, "--to", "info@one.example", "--from", "supplier.example", status=1) == site.admin.get("/trace", to="fo@one.example")["events"] == []
+    assert "--to" in shown(site, "--user", "info@one.example", status=1)
     judged(site.port, "SHELL", "`id`@shell.example", ANN)
     assert "roost rule" not in shown(site, "SHELL")
 
@@ -101,7 +107,8 @@ def test_mail_is_found_and_explained(site):
 @pytest.mark.real_time
 def test_the_last_release_searches_and_is_searched(site):
     configure(site, log_addresses="yes")
-    old = site.m.add_frontend(api_site.DOMAINS, executable=released.executable(released.LAST))
+    site.m.setup_program = release = released.executable(released.LAST)  # the next frontend gets only the keys that it knows
+    old = site.m.add_frontend(api_site.DOMAINS, executable=release)
     send(site, "MIXED", "a@mixed.example", [ANN], front=old)
     delivery = [("message.delivered", "MIXED"), ("message.relayed", "MIXED")]
     assert found(site, "--from", "mixed.example") == delivery

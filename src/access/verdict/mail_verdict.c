@@ -263,3 +263,13 @@ void mail_verdict_keep(struct mail_verdict *v)
 		v->is_too_late = true;
 	}
 }
+
+/* The filter forwards mail that only fails a DMARC policy if it may be a list's post (rspamd-forwarding.lua). */
+void mail_verdict_for_forwarding(struct mail_verdict *v, bool has_mailbox)
+{
+	if (v->outcome != MAIL_JUNK || v->reason == WHY_POLICY)
+		return;
+	v->is_unforwarded = true;
+	if (!has_mailbox)
+		v->outcome = MAIL_REFUSED;
+}

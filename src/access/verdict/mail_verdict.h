@@ -32,6 +32,7 @@ struct mail_verdict {
 	struct cited_rule unvouched; /* it would have allowed the author, had anything vouched for the message */
 	struct bytes detail;         /* the extension, the virus, or the network that has vouched */
 	bool is_too_late;            /* it is spam only because it could not be refused */
+	bool is_unforwarded;         /* it is spam for an outside address, which therefore gets nothing */
 };
 
 /* Judges one message. Set the first three members, and leave the rest zero. It must not move. */
@@ -47,6 +48,9 @@ struct mail_verdict mail_verdict_decide(struct mail_judge *judge, struct registr
                                         const struct mail_recipient *recipient);
 /* SMTP has one answer for all recipients. If the message is accepted all the same, this turns a refusal into spam. */
 void mail_verdict_keep(struct mail_verdict *v);
+
+/* V is for an outside address of an alias, which forwards no spam. An alias without a mailbox refuses it. */
+void mail_verdict_for_forwarding(struct mail_verdict *v, bool has_mailbox);
 
 /* verdict_text.c */
 

@@ -92,9 +92,14 @@ struct bytes mail_verdict_sentence(const struct mail_verdict *v, struct arena *a
 	};
 	struct buffer text = { 0 };
 
-	buffer_addf(&text, "it is %s, because ", outcomes[v->outcome]);
+	if (v->is_unforwarded && v->outcome == MAIL_JUNK)
+		buffer_add_str(&text, "it is not forwarded, because ");
+	else
+		buffer_addf(&text, "it is %s, because ", outcomes[v->outcome]);
 	add_verdict_reason(&text, v);
-	if (v->is_too_late)
+	if (v->is_unforwarded && v->outcome == MAIL_REFUSED)
+		buffer_add_str(&text, ", and the alias has no mailbox to keep it");
+	else if (v->is_too_late)
 		buffer_add_str(&text, "; it could not be refused for this recipient alone");
 	if (v->unvouched.value.n > 0 && v->outcome != MAIL_ACCEPTED) {
 		buffer_add_str(&text, "; ");

@@ -95,31 +95,53 @@ static bool find_tested_targets(const struct args *a, struct registry_txn *t, st
 	return true;
 }
 
-static void print_tested_target(struct rule_test *x, struct registry_txn *t, struct bytes address,
-                                const struct address_target *target)
+static struct mail_verdict judge_tested_target(struct rule_test *x, struct registry_txn *t,
+                                               const struct address_target *target)
 {
-	const struct args *a = x->args;
-	const struct names names = names_of(a->config, BYTES_NONE, true);
-	struct mail_recipient recipient = { .address = address };
-	struct buffer shown = { 0 };
-	struct mail_verdict v;
-	struct bytes sentence;
+	struct mail_recipient recipient = { .address = bytes_of(x->args->operands[0]) };
 
-	if (target->kind == TARGET_ACCOUNT) {
+	if (target->kind == TARGET_ACCOUNT)
 		recipient.user = bytes_of(target->user);
-		buffer_add(&shown, recipient.user);
-	} else if (target->kind == TARGET_FOLDER) {
+	else if (target->kind == TARGET_FOLDER)
 		recipient.folder = bytes_of(target->value);
-		names_to_external(&names, recipient.folder, &shown);
-	} else {
-		buffer_add_str(&shown, target->value);
-	}
-	v = mail_verdict_decide(&x->judge, t, &recipient);
-	sentence = mail_verdict_sentence(&v, a->arena);
+	return mail_verdict_decide(&x->judge, t, &recipient);
+}
+
+static void print_tested_target(const struct args *a, const struct address_target *target, const struct mail_verdict *v)
+{
+	const struct names names = names_of(a->config, BYTES_NONE, true);
+	struct buffer shown = { 0 };
+
+	if (target->kind == TARGET_FOLDER)
+		names_to_external(&names, bytes_of(target->value), &shown);
+	else
+		buffer_add_str(&shown, target->kind == TARGET_ACCOUNT ? target->user : target->value);
 	PRINTER_ROW(a->out, cell_str(alias_target_kind(target->kind)), cell_text(buffer_bytes(&shown)),
-	            cell_str(mail_outcome_name(v.outcome)), cell_str(mail_reason_name(v.reason)),
-	            cell_optional(cited_rule_scope(&v.rule)), cell_optional(v.rule.value), cell_text(sentence));
+	            cell_str(mail_outcome_name(v->outcome)), cell_str(mail_reason_name(v->reason)),
+	            cell_optional(cited_rule_scope(&v->rule)), cell_optional(v->rule.value),
+	            cell_text(mail_verdict_sentence(v, a->arena)));
 	buffer_fini(&shown);
+}
+
+/* As at the port, a message is refused only if all targets refuse it. */
+static void print_tested_targets(struct rule_test *x, struct registry_txn *t, const struct address_targets *targets)
+{
+	const bool has_mailbox = address_targets_count(targets, TARGET_FORWARD) < targets->count;
+	struct mail_verdict *verdicts = arena_alloc(x->args->arena, targets->count * sizeof(*verdicts));
+	bool is_refused = true;
+
+	for (size_t i = 0; i < targets->count; i++) {
+		verdicts[i] = judge_tested_target(x, t, &targets->at[i]);
+		if (verdicts[i].outcome != MAIL_REFUSED)
+			is_refused = false;
+	}
+	for (size_t i = 0; i < targets->count; i++) {
+		if (!is_refused)
+			mail_verdict_keep(&verdicts[i]);
+		if (targets->at[i].kind == TARGET_FORWARD)
+			mail_verdict_for_forwarding(&verdicts[i], has_mailbox);
+		print_tested_target(x->args, &targets->at[i], &verdicts[i]);
+	}
 }
 
 /* It only peeks, so it is not repeated and can print as it reads. */
@@ -145,8 +167,7 @@ static bool test_rules(void *arg, struct registry_txn *t, struct fault *why)
 	if (!find_tested_targets(a, t, &targets, why))
 		return false;
 	printer_list(a->out, "recipients", columns);
-	for (size_t i = 0; i < targets.count; i++)
-		print_tested_target(x, t, bytes_of(a->operands[0]), &targets.at[i]);
+	print_tested_targets(x, t, &targets);
 	return true;
 }
 

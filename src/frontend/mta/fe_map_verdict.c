@@ -18,7 +18,7 @@ struct judged_address {
 	struct bytes address;
 	struct bytes user;           /* if it leads to only this one */
 	struct mail_verdict verdict; /* the most severe one */
-	size_t target_count, refusing_count, accepting_count;
+	size_t target_count, refusing_count, accepting_count, forward_count;
 	bool is_ours;
 	enum forwarding_ruling forwarding;
 };
@@ -123,10 +123,12 @@ static void judge_target(struct verdict_request *r, struct registry_txn *t, stru
 	j->user = j->target_count == 0 ? recipient.user : BYTES_NONE;
 	j->target_count++;
 	j->refusing_count += v.outcome == MAIL_REFUSED;
-	if (target != NULL && target->kind == TARGET_FORWARD)
+	if (target != NULL && target->kind == TARGET_FORWARD) {
 		j->forwarding = forwarding_ruling_of(v.reason);
-	else if (v.reason == WHY_ALLOWED || v.reason == WHY_ADMITTED)
+		j->forward_count++;
+	} else if (v.reason == WHY_ALLOWED || v.reason == WHY_ADMITTED) {
 		j->accepting_count++;
+	}
 }
 
 static enum fe_address_result judge_address(struct fe_lookup *l, struct verdict_request *r, struct judged_address *j)
@@ -259,6 +261,8 @@ static struct mail_verdict verdict_of_accepted(struct verdict_request *r, const 
 		registry_end(&t);
 	}
 	mail_verdict_keep(&v);
+	if (j->forward_count == j->target_count)
+		mail_verdict_for_forwarding(&v, false);
 	return v;
 }
 

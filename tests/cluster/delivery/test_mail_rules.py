@@ -211,7 +211,12 @@ def test_a_domains_rules_cover_its_aliases_and_folders_and_end_with_it(m, firm):
     assert answer(m, f"out@{firm}", author="pat@friend.example", verified="pat@friend.example", finding="score") == "accept +1 local"
     assert [filed(m, "fred@example.org", "pat@post.example", to=to) for to in (f"boss@{firm}", None)] == ["Junk", "INBOX"]
     assert [event["reason"] for event in decisions(m, deliver(m, f"sales@{firm}", "pat@post.example"))] == ["blocked"]
-    assert tried(m, f"sales@{firm}", "pat@post.example")[1] == tried(m, f"out@{firm}", "pat@post.example")[1] == "blocked"
+    assert [tried(m, f"{name}@{firm}", "pat@post.example")[:2] for name in ("sales", "out")] == [("junk", "blocked"), ("refuse", "blocked")]
+    assert "no mailbox to keep it" in decisions(m, at_port(m, f"out@{firm}")[1])[0]["why"]
+    m.alias("add", "mixed@example.org", "fred", f"ann@{firm}", "x@far.example")
+    assert "could not be refused" in rule(m, "test", "mixed@example.org", "--from", "pat@other.example", "--attachment", "a.iso")
+    assert "not forwarded, because" in rule(m, "test", "mixed@example.org", "--from", "pat@other.example", "--score", "spam")
+    m.alias("delete", "mixed@example.org")
 
     m.roost("domain", "delete", firm, "--purge", "--yes")
     m.roost("domain", "create", firm)

@@ -380,6 +380,18 @@ def test_a_failure_is_not_an_empty_list(site):
         assert subprocess.run([ROOST, "user", "list", "--json", "-C", site.admin_conf], stdout=full, timeout=60, check=False).returncode == 1
 
 
+def test_rules(site):
+    def listed(answer):
+        return pick(answer["rules"], "scope", "action", "value")
+
+    assert listed(result(site, "rule", "allow", "friend.example", "--site")) == [("site", "allow", "friend.example")]
+    assert listed(result(site, "rule", "block", "ads.example", "--site")) == [("site", "block", "ads.example")]
+    assert listed(result(site, "rule", "refuse", "iso", "--site")) == [("site", "refuse", ".iso")]
+    assert len(listed(result(site, "rule", "list", "--site"))) == 3
+    assert pick(result(site, "rule", "test", "ann", "--from", "pat@ads.example")["recipients"], "target", "outcome") == [("ann", "junk")]
+    assert result(site, "rule", "remove", "friend.example", "ads.example", ".iso", "--site") == {"count": 3}
+
+
 def test_limits_and_locks(site):
     assert run(site, "user", "create", "robbed", "--no-password").returncode == 0
     assert result(site, "user", "limit", "robbed", 5) == {"limit": 5, "sent": 0}

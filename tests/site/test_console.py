@@ -295,6 +295,7 @@ def test_disable_rename_delete_and_restore_a_user(m, page):
     page.click("Rename the user")
     submit(page, "Rename", {"New name": "new"})
     page.wait_text("h1", "new")
+    assert "new" in m.roost("alias", "show", "old", "--murder", m.dir)
 
     page.click("Delete user")
     submit(page, "Delete user", {"Type the user's name to confirm": "new"})

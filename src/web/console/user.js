@@ -5,6 +5,7 @@ import { h } from "../shared/dom.js";
 import { checkbox, field } from "../shared/form.js";
 import { size, time } from "../shared/format.js";
 import { loaded } from "../shared/load.js";
+import { notifyWarning } from "../shared/notice.js";
 import { badge, banner, button, card, facts, quiet, usage } from "../shared/widgets.js";
 import { createAlias, hiddenRow } from "./aliases.js";
 import { enableUser, leaveUser } from "./leaver.js";
@@ -75,13 +76,22 @@ function release(user, reload) {
 	});
 }
 
+// Without the alias, other users' forwarding to the old address would fail, or reach a catch-all.
+async function renameAndKeepAddress(user, name, keepsAddress) {
+	const renamed = await save(user, { name });
+	if (keepsAddress && renamed.name !== user.name)
+		await post("/aliases", { address: user.name, targets: [renamed.name] }).catch(error => notifyWarning(`The old address receives no mail: ${error.message}`));
+	return renamed;
+}
+
 function rename(user, caller) {
 	return change({
 		title: `Rename ${user.name}`,
-		text: "The user keeps their mail, password and aliases, and is disconnected. The old address no longer receives mail.",
-		fields: field("New name", "name", { value: user.name, required: true }),
+		text: "The user keeps their mail, password and aliases, and is disconnected.",
+		fields: [field("New name", "name", { value: user.name, required: true }),
+			checkbox("Keep the old address as an alias", "keepsAddress", { checked: true, hint: "Otherwise its mail is refused or goes to a catch-all, also mail that other users forward to it." })],
 		action: "Rename",
-		submit: ({ name }) => save(user, { name: qualified(name, caller) }),
+		submit: ({ name, keepsAddress }) => renameAndKeepAddress(user, qualified(name, caller), keepsAddress),
 		done: renamed => `${user.name} is now ${renamed.name}.`,
 		after: renamed => location.replace(path`#/users/${renamed.name}`),
 	});

@@ -257,7 +257,7 @@ SECTIONS = [
     rows("roost <user list|user search|alias list|group list|folder list|quota list|mailbox list|undelete --users --list|mupdate export -C $mupdate>", "it prints the complete site"),
     rows("""- roost user create i$n@big.example backenda --password-stdin --hash
             roost user leave i$n@big.example --share-with $filler
-            POST /users/i$n@big.example/leave""", "it looks for the user in every group"),
+            POST /users/i$n@big.example/leave""", "it looks for the user in every group and all forwarding"),
     rows("GET /users?limit=$page&q=user", "`total` counts all matches"),
     rows("GET /users?limit=$page&sort=<used|last_login>", "no index has these figures, because deliveries and logins would have to update it"),
     rows("GET /<mailboxes|folders|quotas>?q=nobody", "no index has the parts of mailboxes' names"),

@@ -20,7 +20,7 @@ static void drop_members_without_scope(const struct api_call *call, json_t *resu
 	} members[] = {
 		{ "forwarding", "scripts" }, { "removed_forwarding", "scripts" },
 		{ "shares", "rights" },      { "send_as", "rights" },
-		{ "groups", "groups" },
+		{ "groups", "groups" },      { "forwarders", "scripts" },
 	};
 
 	for (size_t i = 0; call->caller.scopes != NULL && i < sizeof(members) / sizeof(members[0]); i++) {
@@ -49,6 +49,8 @@ static json_t *post_leave(struct api_call *call)
 		(void)fault_context(&call->error, "new logins are refused");
 	drop_members_without_scope(call, result);
 	drop_names_of_other_domains(call, json_object_get(result, "unknown_addresses"));
+	drop_names_of_other_domains(call, json_object_get(result, "disabled_addresses"));
+	drop_names_of_other_domains(call, json_object_get(result, "forwarders"));
 	drop_names_of_other_domains(call, json_object_get(result, "aliases"));
 	drop_names_of_other_domains(call, json_object_get(result, "groups"));
 	return result;
@@ -60,7 +62,8 @@ const struct api_route leave_routes[] = {
 	  .description = "It disables the user. Whatever they have set stays paused, unless a member replaces it. All members "
 	                 "are checked first. If a later step fails, the user is disabled already; repeat the request. A token also "
 	                 "needs the scope for scripts to forward or reply, and that for rights to share. The result has what "
-	                 "the token may read. `unknown_addresses` are those of `forward` that no user or alias of their domain has.",
+	                 "the token may read. `unknown_addresses` are those of `forward` that no user or alias of their domain has, "
+	                 "and `disabled_addresses` those of disabled users. `forwarders` are the users who forward to this one.",
 	  .scope = "users", .role = API_DOMAIN_ADMIN,
 	  .inputs = API_INPUTS(INPUT_USER(api_user),
 		{ "forward", "[string]", .help = "Where new mail is sent.", .flags = API_CONFIRMED, .as = "--forward" },
@@ -73,7 +76,7 @@ const struct api_route leave_routes[] = {
 	  .result = "{forwarding?:[{address:string paused:boolean}] forwarding_problem:string|null removed_forwarding?:[string] "
 	            "unknown_addresses:[string] reply:'off'|'on'|'paused'|'inactive' pause:string|null "
 	            "shares?:[{who:string access:string scope:string}] aliases:[string] groups?:[string] send_as?:[string] "
-	            "administrator:boolean active_script:boolean}",
+	            "disabled_addresses:[string] forwarders?:[string] device:boolean administrator:boolean active_script:boolean}",
 	  .command = "user leave", .handle = post_leave },
 	{ 0 },
 };

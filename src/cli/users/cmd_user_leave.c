@@ -8,12 +8,14 @@
 #include "account_login.h"
 #include "account_summary.h"
 #include "address.h"
+#include "address_forms.h"
 #include "admin_role.h"
 #include "clock.h"
 #include "cmd_session.h"
 #include "cmd_sieve.h"
 #include "cmd_user_share.h"
 #include "confirmation.h"
+#include "device.h"
 #include "domain.h"
 #include "group.h"
 #include "json_values.h"
@@ -21,6 +23,7 @@
 #include "rules_view.h"
 #include "send_as.h"
 #include "user_access.h"
+#include "user_name.h"
 
 #define MAX_HEIRS 25 /* values of --share-with */
 
@@ -107,18 +110,31 @@ static bool find_leaver(struct leaving *l, struct registry_txn *t, struct accoun
 	return true;
 }
 
-/* The address may still be one that only LDAP, SQL or the MTA knows. */
-static bool is_unknown_local_address(struct registry_txn *t, const struct args *a, const char *address)
+enum forward_target { TO_ANYBODY, TO_DISABLED_USER, TO_CATCH_ALL, TO_NOBODY };
+
+/* With the last two, the address may still be one that only LDAP, SQL or the MTA knows. *ACCOUNT_R is the user who has
+ * it; its id is NULL if there is none. */
+static enum forward_target follow_forward(struct registry_txn *t, const struct args *a, const char *address,
+                                          struct account *account_r)
 {
 	const struct bytes key = address_key(a->config, bytes_of(address), a->arena);
-	const struct bytes target = address_follow_domain(t, a->config, key, a->arena);
-	struct account account;
+	struct bytes target = address_follow_domain(t, a->config, key, a->arena);
 
+	*account_r = (struct account){ 0 };
 	if (!address_domain_is_ours(t, a->config, address_split(target).domain))
-		return false;
-	if (address_account(t, a->config, target, &account))
-		return false;
-	return alias_find(t, target).n == 0 && alias_find_catch_all(t, target).n == 0;
+		return TO_ANYBODY;
+	target = address_registered_form(t, a->config, target, a->arena);
+	if (address_account(t, a->config, target, account_r))
+		return rule_pause_of(t, account_r).cause == PAUSE_NONE ? TO_ANYBODY : TO_DISABLED_USER;
+	*account_r = (struct account){ 0 };
+	if (address_name_is_taken(t, a->config, target))
+		return TO_ANYBODY;
+	return alias_find_catch_all(t, target).n > 0 ? TO_CATCH_ALL : TO_NOBODY;
+}
+
+static bool is_same_account(const struct account *a, const struct account *other)
+{
+	return other->id != NULL && strcmp(other->id, a->id) == 0;
 }
 
 static bool preview_leaving(void *arg, struct registry_txn *t, struct fault *why)
@@ -129,11 +145,11 @@ static bool preview_leaving(void *arg, struct registry_txn *t, struct fault *why
 	if (!find_leaver(l, t, &a, why))
 		return false;
 	for (size_t i = 0; i < l->forwarding.count; i++) {
-		const struct bytes address = bytes_of(l->forwarding.addresses[i]);
-
-		if (!address_domain_is_ours(t, l->user.config, address_split(address).domain))
-			continue;
-		if (address_account(t, l->user.config, address, &target) && strcmp(target.id, a.id) == 0)
+		if (follow_forward(t, l->args, l->forwarding.addresses[i], &target) == TO_CATCH_ALL)
+			return fault_set(why, FAULT_CLIENT,
+			                 "no user or alias has address %zu, so the catch-all would get the mail",
+			                 i + 1);
+		if (is_same_account(&a, &target))
 			return fault_set(why, FAULT_CLIENT, "address %zu is that of %s", i + 1, a.name);
 	}
 	rules_view_read(&l->view, t, a.id);
@@ -229,8 +245,12 @@ static bool share_leavers_mail(struct leaving *l, struct fault *why)
 
 struct leftovers {
 	const struct leaving *leaving;
-	json_t *unknown_addresses, *aliases, *groups, *deputies; /* kept until the command ends */
-	bool is_admin;
+	struct registry_txn *txn;
+	struct account account;
+
+	/* Kept until the command ends. */
+	json_t *unknown_addresses, *disabled_addresses, *forwarders, *aliases, *groups, *deputies;
+	bool is_admin, has_device;
 };
 
 static bool add_leftover_alias(void *list, struct bytes name)
@@ -244,6 +264,55 @@ static bool add_leftover_group(void *list, struct bytes name, const json_t *grou
 	return add_leftover_alias(list, name);
 }
 
+static void find_idle_addresses(struct leftovers *o)
+{
+	const struct leaving *l = o->leaving;
+	struct account user;
+
+	o->unknown_addresses = command_keep_json(l->args, json_array());
+	o->disabled_addresses = command_keep_json(l->args, json_array());
+	for (size_t i = 0; i < l->forwarding.count; i++) {
+		const char *address = l->forwarding.addresses[i];
+		const enum forward_target target = follow_forward(o->txn, l->args, address, &user);
+
+		if (target == TO_NOBODY)
+			(void)json_array_append_new(o->unknown_addresses, json_string(address));
+		else if (target == TO_DISABLED_USER)
+			(void)json_array_append_new(o->disabled_addresses, json_string(address));
+	}
+}
+
+/* The leaver may be the heir of an earlier one. */
+static bool add_leftover_forwarder(void *arg, struct bytes id, const json_t *rules)
+{
+	struct leftovers *o = arg;
+	const struct forwarding f = forwarding_from_record(rules);
+	const struct bytes local = address_split(bytes_of(o->account.name)).local;
+	struct account target, owner;
+
+	for (size_t i = 0; i < f.count; i++) {
+		if (!bytes_starts_nocase(bytes_of(f.addresses[i]), local))
+			continue;
+		(void)follow_forward(o->txn, o->leaving->args, f.addresses[i], &target);
+		if (is_same_account(&o->account, &target) && account_by_id(o->txn, id, &owner))
+			return add_leftover_alias(o->forwarders, bytes_of(owner.name));
+	}
+	return true;
+}
+
+static bool has_device_at_own_address(const struct leftovers *o)
+{
+	struct buffer address = { 0 };
+	struct device device;
+	bool is_found;
+
+	if (!user_name_long(o->leaving->args->config, bytes_of(o->account.name), &address))
+		buffer_add_str(&address, o->account.name);
+	is_found = device_find(o->txn, buffer_bytes(&address), &device);
+	buffer_fini(&address);
+	return is_found;
+}
+
 static bool find_leftovers(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct leftovers *o = arg;
@@ -253,11 +322,12 @@ static bool find_leftovers(void *arg, struct registry_txn *t, struct fault *why)
 
 	if (!registry_remote_account(t, args->config, l->view.user, &a, why))
 		return false;
-	o->unknown_addresses = command_keep_json(args, json_array());
-	for (size_t i = 0; i < l->forwarding.count; i++) {
-		if (is_unknown_local_address(t, args, l->forwarding.addresses[i]))
-			(void)json_array_append_new(o->unknown_addresses, json_string(l->forwarding.addresses[i]));
-	}
+	o->txn = t;
+	o->account = a;
+	find_idle_addresses(o);
+	o->forwarders = command_keep_json(args, json_array());
+	registry_list(t, RULES_RECORDS, BYTES_NONE, BYTES_NONE, add_leftover_forwarder, o);
+	o->has_device = has_device_at_own_address(o);
 	o->aliases = command_keep_json(args, json_array());
 	aliases_of_account(t, bytes_of(a.id), add_leftover_alias, o->aliases);
 	o->groups = command_keep_json(args, json_array());
@@ -289,12 +359,20 @@ static bool print_leftovers(const struct leaving *l, struct fault *why)
 		return false;
 	print_leftover_names(a, "unknown_addresses", "warning: no user or alias here has the address",
 	                     o.unknown_addresses);
-	print_leftover_names(a, "aliases", "still gets the mail of the alias", o.aliases);
+	print_leftover_names(a, "disabled_addresses", "warning: a disabled user has the address", o.disabled_addresses);
+	print_leftover_names(a, "forwarders", "still gets the forwarded mail of", o.forwarders);
+	print_leftover_names(a, "aliases",
+	                     l->reply != NULL ? "still gets and answers the mail of the alias"
+	                                      : "still gets the mail of the alias",
+	                     o.aliases);
 	print_leftover_names(a, "groups", "still a member of the group", o.groups);
 	(void)account_summary_print_deputies(l->view.user, o.deputies, a->out);
 	printer_field(a->out, "administrator", cell_bool(o.is_admin));
 	if (o.is_admin)
 		printer_text(a->out, "still an administrator, if the user is enabled again\n");
+	printer_field(a->out, "device", cell_bool(o.has_device));
+	if (o.has_device)
+		printer_text(a->out, "a device still sends with the user's address; see `roost rule device-list`\n");
 	if (l->has_inbox && !sieve_find_active(a->config, l->view.user, &has_script, why))
 		return fault_context(why, "the user's scripts cannot be checked");
 	printer_field(a->out, "active_script", cell_bool(has_script));
@@ -373,7 +451,7 @@ const struct cli_command roost_user_leave = {
 	               "replaces it.\n"
 	               "\n"
 	               "It then shows what is in force, what is paused, who can open the folders, and what you may still "
-	               "want to change: aliases, groups, deputies, a role and a script.\n"
+	               "want to change: forwarding to the user, aliases, groups, deputies, a role, a device and a script.\n"
 	               "\n"
 	               "All input is checked before anything is changed. If a later step fails, repeat the command. "
 	               "`roost user enable` allows the user's logins again.",

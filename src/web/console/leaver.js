@@ -33,22 +33,25 @@ function leaveBody(values) {
 	});
 }
 
-function describeAddresses({ forwarding, forwarding_problem, unknown_addresses, pause }) {
+function describeAddresses({ forwarding, forwarding_problem, unknown_addresses, disabled_addresses, pause }) {
 	const mark = paused => paused ? badge("warning", "Paused") : !forwarding_problem && badge("ok", "On");
 	if (forwarding.length === 0)
 		return quiet("Off");
 	return [forwarding.map(({ address, paused }) => h("p", mark(paused), " ", address, paused && quiet(`, because ${pause}`))),
 		forwarding_problem && h("p", state("warning", forwarding_problem)),
-		unknown_addresses.map(address => h("p", state("warning", `No user or alias here has the address ${address}.`)))];
+		unknown_addresses.map(address => h("p", state("warning", `No user or alias here has the address ${address}.`))),
+		disabled_addresses.map(address => h("p", state("warning", `A disabled user has the address ${address}.`)))];
 }
 
 function leaveReport(result) {
 	const listed = (label, names) => names?.length > 0 && [label, commas(names)];
 	const leftovers = [
-		listed("Gets the mail of the aliases", result.aliases),
+		listed("Gets the forwarded mail of", result.forwarders),
+		listed(result.reply === "on" ? "Gets and answers the mail of the aliases" : "Gets the mail of the aliases", result.aliases),
 		listed("Member of the groups", result.groups),
 		listed("Others who may send as this user", result.send_as),
 		result.administrator && ["Role", "An administrator, if the user is enabled again"],
+		result.device && ["Device", "A device still sends with this address. It is on the page Rules."],
 		result.active_script && ["Filter", "It sends nothing. Mail that it discards, rejects or files as spam is neither forwarded nor answered."],
 	];
 	return [facts([

@@ -150,7 +150,7 @@ def test_one_task_ends_the_access_and_passes_the_mail_on(m):
         "forwarding": [{"address": HEIR, "paused": False}, {"address": "typo@firm.example", "paused": False}], "forwarding_problem": None,
         "removed_forwarding": [THIEF], "unknown_addresses": ["typo@firm.example"], "reply": "paused", "pause": "the user is disabled",
         "shares": [{"who": anna, "access": "read", "scope": "all"}], "aliases": ["info@firm.example"], "groups": ["sales@firm.example"],
-        "send_as": [boss], "administrator": False, "active_script": False}
+        "send_as": [boss], "administrator": False, "active_script": False, "disabled_addresses": [], "forwarders": [], "device": False}
     assert session.line().startswith("* BYE")
     with contextlib.closing(Raw(m.front.imap)) as c:
         c.line()
@@ -174,6 +174,16 @@ def test_one_task_ends_the_access_and_passes_the_mail_on(m):
     assert count(m, lea) == before + 1
     m.roost("domain", "resume", "firm.example")
     assert_sent(m, lea, "paid", HEIR, "Lea has left.")
+
+    # The heir leaves too.
+    m.roost("alias", "add", "@firm.example", boss)
+    assert "the catch-all would get" in api.refused(422, "POST", route, {"forward": ["anan@firm.example"]})
+    api.post(route, {"forward": ["Anna+lea@firm.example"]})
+    m.roost("user", "forward", "outsider", anna)
+    m.roost("rule", "device", anna, "--login")
+    assert sorted(m.json("user", "leave", anna)["forwarders"]) == [lea, "outsider"]
+    result = api.post(f"/users/{anna}/leave", {"forward": [lea]})
+    assert (result["forwarders"], result["disabled_addresses"], result["device"]) == ([lea], [lea], True)
 
 
 def test_the_access_ends_while_the_users_server_is_down(m):

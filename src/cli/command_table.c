@@ -74,11 +74,11 @@ extern const struct cli_command
 	roost_alias, roost_alias_add, roost_alias_set, roost_alias_remove, roost_alias_delete, roost_alias_list, roost_alias_show;
 extern const struct cli_command
 	roost_rule, roost_rule_list, roost_rule_allow, roost_rule_block, roost_rule_refuse, roost_rule_remove, roost_rule_test;
-extern const struct cli_command roost_rule_device, roost_rule_device_list, roost_rule_device_remove;
+extern const struct cli_command roost_rule_device, roost_rule_device_list, roost_rule_device_remove, roost_rule_footer;
 static const struct cli_command *const address_commands[] = {
 	&roost_alias, &roost_alias_add, &roost_alias_set, &roost_alias_remove, &roost_alias_delete, &roost_alias_list, &roost_alias_show,
 	&roost_rule, &roost_rule_list, &roost_rule_allow, &roost_rule_block, &roost_rule_refuse, &roost_rule_remove, &roost_rule_test,
-	&roost_rule_device, &roost_rule_device_list, &roost_rule_device_remove,
+	&roost_rule_device, &roost_rule_device_list, &roost_rule_device_remove, &roost_rule_footer,
 	NULL
 };
 

@@ -170,6 +170,9 @@ SHARING = """
     PATCH /aliases/x@big.example {"hidden": true}
     DELETE /aliases/x@big.example</targets/$filler|>
     roost rule <block far.example|refuse .iso|list|remove far.example .iso> --domain big.example
+    roost rule footer big.example< --text Notice|| --remove>
+    PUT /domains/big.example/footer {"text": "Notice"}
+    <GET|DELETE> /domains/big.example/footer
     roost rule test $filler --from pat@far.example
     POST /rules {"action": "block", "value": "far.example", "site": true}
     GET /rules<?limit=$page|/test?to=$filler&from=pat@far.example>

@@ -85,3 +85,24 @@ def test_an_allowed_sender_without_effect_leads_to_its_network(m, driver):
     rules = m.json("rule", "list", "--domain", "firm.example", "--match", "supplier", "--murder", m.dir)["rules"]
     assert [rule["networks"] for rule in rules] == [["198.51.100.7"]]
     page.assert_clean()
+
+
+def test_administrators_edit_a_footer(m, driver):
+    page = console(m, driver, BOSS, password_of(BOSS))
+    page.click("Rules")
+    page.click("Add footer")
+    page.fill({"Text": "<b>Firm</b>\nRegister 12"})
+    page.click("Save")
+    page.wait_text("pre", "<b>Firm</b>")
+    page.wait_text("main", "This rule needs the spam filter")
+
+    page = console(m, driver, "admin", ADMIN)
+    page.click("Rules")
+    page.fill({"Footer of the domain": "firm.example"})
+    page.click("Show footer")
+    page.wait_text("pre", "Register 12")
+    page.look("console-footer")
+    page.click("Remove footer")
+    page.click("Remove")
+    page.wait_text("main", "firm.example has no footer.")
+    page.assert_clean()

@@ -6,6 +6,7 @@
 #include "address.h"
 #include "domain.h"
 #include "ip_address.h"
+#include "utf8.h"
 
 #define MAX_SENDER_RECORD_NAME (REGISTRY_MAX_KEY - sizeof(SENDER_RULE_RECORDS) + 1)
 
@@ -46,6 +47,11 @@ uint64_t mail_rules_sender_count(struct registry_txn *t, struct bytes scope)
 	return json_get_number(registry_peek(t, RULE_SCOPE_RECORDS, scope), "senders");
 }
 
+struct bytes mail_rules_footer(struct registry_txn *t, struct bytes domain)
+{
+	return json_get_bytes(registry_peek(t, RULE_SCOPE_RECORDS, domain), "footer");
+}
+
 bool mail_rules_is_own_domain(struct registry_txn *t, const struct config *config, struct bytes domain)
 {
 	while (domain.n > 0) {
@@ -73,6 +79,24 @@ bool mail_rules_check_network(struct bytes text, struct fault *why)
 		return fault_set(
 			why, FAULT_CLIENT,
 			"a loopback address cannot vouch for a sender, because any program on a host can use it");
+	return true;
+}
+
+bool mail_rules_check_footer(struct bytes text, struct fault *why)
+{
+	if (text.n == 0)
+		return fault_set(why, FAULT_CLIENT, "the footer is empty");
+	if (utf8_valid_prefix(text) < text.n)
+		return fault_set(why, FAULT_CLIENT, "the footer is not in UTF-8");
+	if (text.n > MAX_FOOTER_BYTES)
+		return fault_set(why, FAULT_CLIENT, "a footer can have at most %d bytes, and this has %zu",
+		                 MAX_FOOTER_BYTES, text.n);
+	for (; text.n > 0; text = bytes_from(text, utf8_length(text))) {
+		const uint32_t c = utf8_value(text, utf8_length(text));
+
+		if ((c < ' ' && c != '\n') || (c >= 0x7f && c < 0xa0))
+			return fault_set(why, FAULT_CLIENT, "a footer cannot have tabs or other control characters");
+	}
 	return true;
 }
 
@@ -221,4 +245,9 @@ bool mail_rules_remove_kind(struct registry_txn *t, struct bytes scope, const ch
 		return fault_set(why, FAULT_CLIENT, "there is no rule for %s here", kind);
 	(void)json_array_remove(kinds, position);
 	return true;
+}
+
+void mail_rules_set_footer(struct registry_txn *t, struct bytes domain, struct bytes text)
+{
+	registry_set_text(registry_edit(t, RULE_SCOPE_RECORDS, domain), "footer", text);
 }

@@ -1,5 +1,5 @@
-/* mail_rules.h - stores the rules of the site and of each domain: allowed and blocked senders, and refused attachments
- * (docs/rules.md). A user's senders are in sender_lists.h. Any thread.
+/* mail_rules.h - stores the rules of the site and of each domain: allowed and blocked senders, refused attachments
+ * and footers (docs/rules.md). A user's senders are in sender_lists.h. Any thread.
  *
  * Each sender has a record of its own, so a lookup costs the same in a list of any length. */
 #ifndef ROOST_VERDICT_MAIL_RULES_H
@@ -11,6 +11,7 @@
 #define SITE_SCOPE "*"
 #define MAX_SCOPE_SENDERS 200000
 #define MAX_SCOPE_KINDS 200
+#define MAX_FOOTER_BYTES 2000
 #define MAX_RULE_NETWORKS 10
 #define MIN_RULE_BITS_IPV4 20
 #define MIN_RULE_BITS_IPV6 48
@@ -27,11 +28,15 @@ struct sender_rule mail_rules_sender(struct registry_txn *t, struct bytes scope,
 /* The sorted array of the kinds that SCOPE refuses, or NULL. */
 const json_t *mail_rules_kinds(struct registry_txn *t, struct bytes scope);
 uint64_t mail_rules_sender_count(struct registry_txn *t, struct bytes scope);
+/* The footer of the normalized DOMAIN, which belongs to T. Empty: it has none. */
+struct bytes mail_rules_footer(struct registry_txn *t, struct bytes domain);
 
 /* Whether DOMAIN is one of the site's, or lies below one. No network can vouch for an author there. */
 bool mail_rules_is_own_domain(struct registry_txn *t, const struct config *config, struct bytes domain);
 /* False with WHY: TEXT is no network, or must not vouch for a sender. */
 bool mail_rules_check_network(struct bytes text, struct fault *why);
+/* False with WHY: TEXT cannot be a footer. Its lines are separated by LF. */
+bool mail_rules_check_footer(struct bytes text, struct fault *why);
 
 /* These are for updates. After a failure, the update must not be committed. */
 
@@ -41,5 +46,7 @@ bool mail_rules_set_sender(struct registry_txn *t, const struct config *config, 
 /* KIND is a result of attachment_kind_parse(). */
 bool mail_rules_refuse_kind(struct registry_txn *t, struct bytes scope, const char *kind, struct fault *why);
 bool mail_rules_remove_kind(struct registry_txn *t, struct bytes scope, const char *kind, struct fault *why);
+/* TEXT has been checked, or is empty to remove the footer. */
+void mail_rules_set_footer(struct registry_txn *t, struct bytes domain, struct bytes text);
 
 #endif

@@ -1,4 +1,5 @@
-/* route_mail_rules.c - the routes for the rules on senders and attachments, of the site, a domain or a user. */
+/* route_mail_rules.c - the routes for the rules on senders and attachments, of the site, a domain or a user, and
+ * for the domains' footers. */
 #include <string.h>
 
 #include "api_names.h"
@@ -120,6 +121,8 @@ static json_t *get_rule_test(struct api_call *call)
 #define INPUT_RULE_VALUE \
 	{ .name = "value", .flags = API_REQUIRED, \
 	  .help = "A sender's address, a domain with its subdomains, an extension such as `.iso`, or `executables`." }
+#define FOOTER_TYPE "{domain:string text:string|null no_effect:string|null}"
+#define INPUT_FOOTER_DOMAIN { .name = "domain", .help = "The domain's name.", .resolve = api_domain, .as = API_OPERAND }
 
 const struct api_route mail_rule_routes[] = {
 	{ .method = "GET", .path = "/rules", .id = "listRules", .summary = "List or search the rules on senders and attachments",
@@ -151,6 +154,18 @@ const struct api_route mail_rule_routes[] = {
 	  .result = "{recipients:[{kind:string target:string outcome:'accept'|'junk'|'refuse' reason:string scope:string|null "
 	            "rule:string|null why:string}]}",
 	  .command = "rule test", .handle = get_rule_test },
+	{ .method = "GET", .path = "/domains/{domain}/footer", .id = "getFooter", .summary = "Show the footer of a domain's outgoing mail",
+	  .description = "`no_effect` is the reason why it is not added.",
+	  .scope = "scripts", .role = API_DOMAIN_ADMIN, .inputs = API_INPUTS(INPUT_FOOTER_DOMAIN),
+	  .result = FOOTER_TYPE, .command = "rule footer" },
+	{ .method = "PUT", .path = "/domains/{domain}/footer", .id = "setFooter", .summary = "Set the footer of a domain's outgoing mail",
+	  .scope = "scripts", .role = API_DOMAIN_ADMIN,
+	  .inputs = API_INPUTS(INPUT_FOOTER_DOMAIN,
+		{ .name = "text", .flags = API_REQUIRED | API_LONG_TEXT, .help = "Plain text of at most 2000 bytes.", .as = "--text" }),
+	  .result = FOOTER_TYPE, .command = "rule footer" },
+	{ .method = "DELETE", .path = "/domains/{domain}/footer", .id = "deleteFooter", .summary = "Remove the footer of a domain",
+	  .scope = "scripts", .role = API_DOMAIN_ADMIN, .inputs = API_INPUTS(INPUT_FOOTER_DOMAIN),
+	  .command = "rule footer --remove" },
 	{ 0 },
 };
 /* clang-format on */

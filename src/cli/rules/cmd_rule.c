@@ -3,11 +3,9 @@
 
 #include "arena_grow.h"
 #include "attachment_kinds.h"
-#include "daemon_features.h"
 #include "file.h"
 #include "ip_address.h"
 #include "map.h"
-#include "mupdate_client.h"
 #include "registry_remote.h"
 #include "rule_rows.h"
 
@@ -240,14 +238,9 @@ static bool report_rule_change(const struct rule_edit *e, struct registry_remote
 /* Released daemons apply a user's list, and a removal needs nothing of them. */
 static bool check_daemons_know_rules(const struct rule_edit *e, struct fault *why)
 {
-	const char *what = "the site or a domain can have rules";
-	const struct config *config = e->args->config;
-
 	if (args_has(e->args, "--user") || e->command == RULE_REMOVE)
 		return true;
-	if (!daemon_features_check(config, NAMING_KNOWS_MAIL_RULES, what, why))
-		return false;
-	return daemon_features_check_directory(config, MUPDATE_LEVEL_RULES, what, why);
+	return rule_check_daemons(e->args->config, why);
 }
 
 static bool run_rule_change(const struct args *a, struct fault *why)

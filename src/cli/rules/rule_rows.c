@@ -6,16 +6,27 @@
 
 #include "address.h"
 #include "arena_grow.h"
+#include "daemon_features.h"
 #include "domain.h"
+#include "mupdate_client.h"
 #include "registry_remote.h"
 
-static bool find_domain_scope(const struct args *a, struct registry_txn *t, struct rule_scope *scope_r,
-                              struct fault *why)
+bool rule_check_daemons(const struct config *config, struct fault *why)
+{
+	const char *what = "the site or a domain can have rules";
+
+	if (!daemon_features_check(config, NAMING_KNOWS_MAIL_RULES, what, why))
+		return false;
+	return daemon_features_check_directory(config, MUPDATE_LEVEL_RULES, what, why);
+}
+
+bool rule_scope_find_domain(const struct args *a, struct registry_txn *t, const char *domain,
+                            struct rule_scope *scope_r, struct fault *why)
 {
 	struct buffer name = { 0 };
 	const json_t *record;
 
-	if (!domain_normalize(bytes_of(args_text(a, "--domain")), &name, why))
+	if (!domain_normalize(bytes_of(domain), &name, why))
 		return false;
 	*scope_r = (struct rule_scope){ .kind = SCOPE_OF_DOMAIN, .name = arena_adopt(a->arena, &name) };
 	record = registry_get(t, DOMAIN_RECORDS, scope_r->name);
@@ -31,7 +42,7 @@ bool rule_scope_find(const struct args *a, struct registry_txn *t, struct rule_s
 	struct account account;
 
 	if (args_has(a, "--domain"))
-		return find_domain_scope(a, t, scope_r, why);
+		return rule_scope_find_domain(a, t, args_text(a, "--domain"), scope_r, why);
 	if (!args_has(a, "--user")) {
 		*scope_r = (struct rule_scope){ .kind = args_has(a, "--site") ? SCOPE_OF_SITE : SCOPE_OF_ALL,
 			                        .name = BYTES_LIT(SITE_SCOPE) };

@@ -23,10 +23,15 @@ struct rule_scope {
 
 /* Read the options of A. False with WHY: there is no such domain or user. An update then depends on its existence. */
 bool rule_scope_find(const struct args *a, struct registry_txn *t, struct rule_scope *scope_r, struct fault *why);
+/* The same for a DOMAIN that is not in the options. */
+bool rule_scope_find_domain(const struct args *a, struct registry_txn *t, const char *domain,
+                            struct rule_scope *scope_r, struct fault *why);
+/* False with WHY: a daemon is too old for the rules of the site and of domains. */
+bool rule_check_daemons(const struct config *config, struct fault *why);
 
 struct rule_row {
 	struct rule_scope scope;
-	enum sender_action action; /* SENDER_UNLISTED: VALUE is a kind of attachment that is refused */
+	enum sender_action action; /* SENDER_UNLISTED: VALUE is a refused kind of attachment, or a footer's domain */
 	struct bytes value;
 	const json_t *networks;  /* NULL: it has none */
 	const char *no_effect;   /* NULL, or the reason why the rule does not work */

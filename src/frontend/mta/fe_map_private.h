@@ -18,7 +18,7 @@ fe_map_fn fe_map_srs, fe_map_srs_domain;                                     /* 
 fe_map_fn fe_map_deputy, fe_map_owners;                                      /* fe_send_as.c */
 fe_map_fn fe_map_device;                                                     /* fe_devices.c */
 fe_map_fn fe_map_forwards;
-fe_map_fn fe_map_authors;
+fe_map_fn fe_map_authors, fe_map_footer; /* fe_map_authors.c */
 fe_map_fn fe_map_dkim;
 
 /* The same for a map that waits for the network, on a pool thread. Returns NULL, or a constant text for TEMP. */

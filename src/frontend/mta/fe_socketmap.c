@@ -44,6 +44,7 @@ static const struct map_row {
 	{ "srs", fe_map_srs, .takes_address = true },
 	{ "srs-domain", fe_map_srs_domain, .takes_address = false },
 	{ "authors", fe_map_authors, .takes_address = false },
+	{ "footer", fe_map_footer, .takes_address = false },
 	{ "deputy", fe_map_deputy, .takes_address = false },
 	{ "owners", fe_map_owners, .takes_address = false },
 	{ "device", fe_map_device, .takes_address = false },

@@ -1,13 +1,14 @@
 // The rules for mail of the site and of its domains, and a form that tries them.
 
-import { get, path, post, remove } from "../shared/api.js";
+import { get, path, post, put, remove } from "../shared/api.js";
 import { h, replace } from "../shared/dom.js";
 import { checkbox, field, form, listOf, select, textArea } from "../shared/form.js";
 import { pagedList } from "../shared/list.js";
+import { loaded } from "../shared/load.js";
 import { notify, notifyWarning } from "../shared/notice.js";
 import { SENDERS_HELP, sendersView } from "../shared/senders.js";
 import { rememberQuery } from "../shared/shell.js";
-import { badge, button, card, heading, quiet, state, table } from "../shared/widgets.js";
+import { badge, banner, button, card, empty, heading, quiet, state, table } from "../shared/widgets.js";
 import { devicesSection } from "./devices.js";
 import { change, commas, qualified, rowButton, withoutEmpty } from "./parts.js";
 
@@ -137,6 +138,35 @@ export function userSendersCard(user, caller) {
 	return card("Allowed and blocked senders", { about: SENDERS_HELP }, sendersView(route, fetch));
 }
 
+function footerView(domain) {
+	const route = path`/domains/${domain}/footer`;
+	const edit = (text, after) => change({
+		title: `Footer of ${domain}`,
+		fields: textArea("Text", "text", { value: text, rows: 8, required: true, hint: "Plain text of at most 2000 bytes." }),
+		action: "Save",
+		submit: values => put(route, values),
+		after,
+	});
+	const end = after => change({ title: `Remove the footer of ${domain}?`, action: "Remove", submit: () => remove(route), done: "The footer was removed.", after });
+
+	return loaded(() => get(route), ({ text, no_effect }, reload) => [
+		no_effect && banner("warning", asSentence(no_effect)),
+		text ? h("pre", text) : empty(`${domain} has no footer.`),
+		h("div.actions", button(text ? "Change footer" : "Add footer", () => edit(text, reload)), text && button("Remove footer", () => end(reload))),
+	]);
+}
+
+function footerCard(caller) {
+	const view = h("div", caller.domain && footerView(caller.domain));
+	const choice = !caller.domain && form({
+		fields: field("Footer of the domain", "domain", { required: true }),
+		action: "Show footer",
+		kind: "",
+		submit: ({ domain }) => replace(view, footerView(domain)),
+	});
+	return card("Footer", { about: "A legal notice under the mail that a domain's users and devices send to other sites. Mail with S/MIME or PGP gets none." }, choice, view);
+}
+
 function trialCard(caller) {
 	const result = h("div", { "aria-live": "polite" });
 
@@ -158,5 +188,5 @@ function trialCard(caller) {
 }
 
 export function rulesPage({ caller, query }) {
-	return [heading("Rules"), rulesCard(caller, query), devicesSection(caller), trialCard(caller)];
+	return [heading("Rules"), rulesCard(caller, query), devicesSection(caller), footerCard(caller), trialCard(caller)];
 }

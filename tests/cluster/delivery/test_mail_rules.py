@@ -277,3 +277,33 @@ def test_the_api_pages_a_long_list_and_keeps_each_administrator_to_their_domain(
     boss.refused(409, "POST", "/rules", {"action": "block", "value": "more.example"})
     m.registry.put(f"rule-scope/{firm}", {"senders": 200000})
     assert "at most 200000" in rule(m, "block", "more.example", "--domain", firm, status=1)
+
+
+def test_a_footer_is_set_by_command_and_api_and_ends_with_its_domain(m, firm):
+    file, route = pathlib.Path(m.dir, "notice.txt"), f"/domains/{firm}/footer"
+    for content, cause in [(b" \n", "is empty"), (b"\xfc", "not in UTF-8"), (b"x" * 2001, "at most 2000 bytes"),
+                           *((f"a{character}b".encode(), "control characters") for character in "\0\r\x1b\x9b")]:
+        file.write_bytes(content)
+        assert cause in rule(m, "footer", firm, "--file", file, status=1), content
+    assert "no domain" in rule(m, "footer", "unknown.example", "--text", "Notice", status=1)
+    assert "has no footer" in rule(m, "footer", firm)
+    file.write_bytes("\ufeffMüller\r\n\r\nGmbH\r\n".encode())
+    assert rule(m, "footer", firm.upper(), "--file", file) == rule(m, "footer", firm) == "Müller\n\nGmbH\n"
+
+    admin, boss = (Api(f"127.0.0.1:{m.front.api}", basic(name, PASSWORD)) for name in ("admin", f"ann@{firm}"))
+    admin.put(f"/domains/{firm}/admins/ann@{firm}")
+    assert boss.put(route, {"text": "--One\nTwo"}) == boss.get(route) == {"domain": firm, "text": "--One\nTwo", "no_effect": None}
+    boss.refused(422, "PUT", route, {"text": ""})
+    boss.refused(403, "PUT", "/domains/example.org/footer", {"text": "Notice"})
+    m.wait_for_frontend()
+    assert m.ask("footer", f"Ann <ann@{firm.upper()}>") == "OK --One\nTwo"
+    for field in f'"ann@{firm}" <fred@example.org>', f"ann@sub.{firm}", "<", "":
+        assert m.ask("footer", field).startswith("NOTFOUND")
+    boss.delete(route)
+    assert boss.get(route)["text"] is None
+
+    m.roost("domain", "create", gone := f"gone.{firm}")
+    rule(m, "footer", gone, "--text", "Notice")
+    m.roost("domain", "delete", gone)
+    m.roost("domain", "create", gone)
+    assert "has no footer" in rule(m, "footer", gone)

@@ -392,6 +392,7 @@ def test_limits_and_locks(site):
     assert run(site, "domain", "create", "unpaid.example").returncode == 0
     assert result(site, "rule", "device", "fax@unpaid.example", "--network", "192.0.2.40", config=config)["networks"] == ["192.0.2.40"]
     assert pick(result(site, "rule", "device-list")["devices"], "address", "login", "limit") == [("fax@unpaid.example", False, None)]
+    assert result(site, "rule", "footer", "unpaid.example") == {"domain": "unpaid.example", "text": None, "no_effect": None}
     assert result(site, "rule", "device-remove", "fax@unpaid.example") == {"removed": "fax@unpaid.example"}
     assert result(site, "domain", "suspend", "unpaid.example", config=config) == {"domain": "unpaid.example", "result": "suspended"}
     assert result(site, "domain", "resume", "unpaid.example", config=config) == {"domain": "unpaid.example", "result": "resumed"}

@@ -57,6 +57,7 @@ setup_files = files(
   'files/rspamd-dkim-signing.conf',
   'files/rspamd-dkim.conf',
   'files/rspamd-folding.lua',
+  'files/rspamd-footer.lua',
   'files/rspamd-forwarding.lua',
   'files/rspamd-headers-group.conf',
   'files/rspamd-incoming.lua',

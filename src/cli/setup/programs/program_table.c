@@ -82,6 +82,7 @@ const struct site_program site_programs[] = {
 		{ "rspamd-bayes.lua", RSPAMD_DIR "lua/roost-bayes.lua", NULL },
 		{ "rspamd-verdict.lua", RSPAMD_DIR "lua/roost-verdict.lua", NULL },
 		{ "rspamd-folding.lua", RSPAMD_DIR "lua/roost-folding.lua", NULL },
+		{ "rspamd-footer.lua", RSPAMD_DIR "lua/roost-footer.lua", NULL },
 		{ "rspamd-long-lines.lua", RSPAMD_DIR "roost.d/long-lines.lua", NULL },
 		{ "rspamd-attachments.lua", RSPAMD_DIR "roost.d/attachments.lua", NULL },
 		{ "rspamd-viruses.lua", RSPAMD_DIR "roost.d/viruses.lua", NULL },

@@ -147,6 +147,10 @@ local function set_field(entity, name, value)
   entity.fields, entity.gap, entity.changed[key] = fields, '\n\n', true
 end
 
+local function encoding_of(entity)
+  return (field_value(entity, 'content-transfer-encoding') or ''):lower():match('^"?([^%s"(;]*)')
+end
+
 local function boundary_of(content_type)
   local at = content_type:lower():match(';%s*boundary%s*=%s*()')
   return at and (content_type:match('^"([^"]+)"', at) or content_type:match('^[^%s;"]+', at))
@@ -171,13 +175,14 @@ local function fold_nested(text, context)
   return write_entity(entity)
 end
 
--- The line end before a delimiter belongs to the delimiter. Readers ignore the text around the parts, so it is just folded.
-local function fold_multipart(body, boundary, context)
+-- Replaces each part by CHANGE(part). The line end before a delimiter belongs to the delimiter.
+-- Readers ignore the text around the parts, so it is just folded.
+local function change_parts(body, boundary, change)
   local text, pieces, copied, is_part = '\n' .. body, {}, 0, false
   local function add_until(stop)
     local piece = text:sub(copied + 1, stop)
     if is_part and piece ~= '' then
-      table.insert(pieces, '\n' .. fold_nested(piece:sub(2), context))
+      table.insert(pieces, '\n' .. change(piece:sub(2)))
     else
       table.insert(pieces, change_long_lines(piece, fold_line))
     end
@@ -212,14 +217,15 @@ end
 local function fold_body(entity, context)
   local content_type = field_value(entity, 'content-type') or context.default_type or 'text/plain'
   local media_type = content_type:lower():match('^[%w.+_-]+/[%w.+_-]+')
-  local encoding = (field_value(entity, 'content-transfer-encoding') or ''):lower():match('^"?([^%s"(;]*)')
+  local encoding = encoding_of(entity)
   if not media_type or PROTECTED_TYPES[media_type] then
     return
   end
   if media_type:find('^multipart/') then
     local boundary, default_type = boundary_of(content_type), media_type == 'multipart/digest' and 'message/rfc822'
     if boundary then
-      entity.body = fold_multipart(entity.body, boundary, { work = context.work, depth = context.depth + 1, default_type = default_type })
+      local inner = { work = context.work, depth = context.depth + 1, default_type = default_type }
+      entity.body = change_parts(entity.body, boundary, function(part) return fold_nested(part, inner) end)
     end
   elseif IDENTITY[encoding] and (media_type == 'message/rfc822' or media_type == 'message/global') then
     entity.body = fold_nested(entity.body, { work = context.work, depth = context.depth + 1, is_message = true })
@@ -251,12 +257,16 @@ end
 
 -- Returns the new message with CRLF, or nil if nothing has changed. The second result has an entry for each name of
 -- which a field in the main header has changed. It lists the values of all fields with that name, as a milter sends them.
-function folding.fold(message)
-  if not has_long_line(message) then
+-- The optional CHANGE(entity) edits the message first. If it returns false, the result is nil.
+function folding.fold(message, change)
+  if not change and not has_long_line(message) then
     return nil
   end
   local text = message:gsub('\r\n', '\n')
   local entity = parse_entity(text)
+  if change and not change(entity) then
+    return nil
+  end
   fold_entity(entity, { work = { left = MAX_WORK }, depth = 0, is_message = true })
   local folded, names, values = write_entity(entity), {}, {}
   if folded == text then
@@ -271,5 +281,11 @@ function folding.fold(message)
   end
   return folded:gsub('\n', '\r\n'), values
 end
+
+-- For roost-footer.
+folding.IDENTITY, folding.PROTECTED_TYPES = IDENTITY, PROTECTED_TYPES
+folding.parse_entity, folding.write_entity, folding.change_parts = parse_entity, write_entity, change_parts
+folding.field_value, folding.set_field, folding.encode_quoted = field_value, set_field, encode_quoted
+folding.boundary_of, folding.encoding_of = boundary_of, encoding_of
 
 return folding

@@ -172,7 +172,7 @@ def test_limit_suspend_and_erase_a_domain(m, page):
     page.wait_text("main", "unpaid.example: deleted")
 
 
-def test_turn_on_the_address_book_and_hide_entries(m, page):
+def test_the_address_book_and_the_expiry_of_a_domain(m, page):
     m.roost("domain", "create", "team.example")
     add_user(m, "ida@team.example")
     m.roost("alias", "add", "all@team.example", "ida@team.example")
@@ -185,6 +185,21 @@ def test_turn_on_the_address_book_and_hide_entries(m, page):
         page.look("address-book-" + route.partition("/")[0])
         submit(page, "Save")
         page.wait_text("main", result)
+
+    def expiry():
+        shown = m.json("domain", "show", "team.example", "--murder", m.dir)
+        return shown["trash_expire_days"], shown["junk_expire_days"]
+    page.open("/domains/team.example")
+    page.click("Change the expiry of Trash")
+    page.wait_text("dialog", "already in these folders will be deleted")
+    page.fill({"Mail in Trash": "Delete it after some days", "Days in Trash": "7", "Mail in Junk": "Never delete it"})
+    page.look("domain-expiry")
+    submit(page, "Save")
+    page.wait_text("main", "Deleted after 7 days")
+    assert expiry() == (7, "never")
+    page.click("Change the expiry of Junk")
+    submit(page, "Save", {"Mail in Junk": "Follow the site's default"})
+    assert expiry() == (7, None)
 
 
 def test_change_a_password_by_keyboard(m, page):

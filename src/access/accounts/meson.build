@@ -24,6 +24,7 @@ layer_sources += files(
   'device_network.c',
   'domain.c',
   'domain_admin.c',
+  'domain_expiry.c',
   'domain_limits.c',
   'domain_usage.c',
   'drained.c',

@@ -6,6 +6,7 @@
 #include "cluster_common.h"
 #include "colleagues.h"
 #include "domain_edit.h"
+#include "domain_expiry.h"
 #include "domain_limits.h"
 #include "quota_size.h"
 #include "route_values.h"
@@ -19,6 +20,15 @@ static json_t *bytes_or_null(uint64_t kb)
 static json_t *count_or_null(uint64_t count)
 {
 	return count != DOMAIN_NO_LIMIT ? json_integer((json_int_t)count) : json_null();
+}
+
+static json_t *describe_domain_expiry(const json_t *record, const char *member)
+{
+	const uint64_t days = domain_expiry_days(record, member);
+
+	if (days == DOMAIN_EXPIRY_NEVER)
+		return json_string("never");
+	return days != DOMAIN_EXPIRY_DEFAULT ? json_integer((json_int_t)days) : json_null();
 }
 
 static json_t *admins_of_domain(struct api_call *call, const char *domain, const json_t *ids)
@@ -43,7 +53,7 @@ static json_t *describe_domain(struct api_call *call, const char *name)
 
 	domain_quota_figures(call->registry, bytes_of(name), &used_kb, &quota_kb);
 	/* clang-format off */
-	return json_pack("{s:s s:s s:b s:o s:o s:o s:o s:o s:o s:o s:o s:o s:b s:b}",
+	return json_pack("{s:s s:s s:b s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:o s:b s:b}",
 		"name", name,
 		"state", domain_state_name(domain_state_of(record)),
 		"default", domain_is_same(bytes_of(config_string(call->config, "defaultdomain")), bytes_of(name)),
@@ -56,6 +66,8 @@ static json_t *describe_domain(struct api_call *call, const char *name)
 		"user_quota", route_bytes_of_kb(json_object_get(record, "user_quota_kb")),
 		"server", route_text_or_null(bytes_of(json_get_text(record, "server"))),
 		"admins", admins_of_domain(call, name, json_object_get(record, "admins")),
+		"trash_expire_days", describe_domain_expiry(record, DOMAIN_TRASH_EXPIRY),
+		"junk_expire_days", describe_domain_expiry(record, DOMAIN_JUNK_EXPIRY),
 		"address_book", json_get_flag(record, COLLEAGUES_ENABLED),
 		"has_postmaster", address_has_postmaster(call->registry, call->config, bytes_of(name)));
 	/* clang-format on */
@@ -97,6 +109,14 @@ static void add_count_option(json_t *options, const char *option, const json_t *
 		route_add_option(options, option, "none");
 }
 
+static void add_expiry_option(json_t *options, const char *option, const json_t *value)
+{
+	if (json_is_integer(value))
+		add_count_option(options, option, value);
+	else
+		route_add_option(options, option, json_is_null(value) ? "default" : json_string_value(value));
+}
+
 /* The options for the settings that were given. NULL after api_fail(). */
 static json_t *domain_options(struct api_call *call)
 {
@@ -113,6 +133,8 @@ static json_t *domain_options(struct api_call *call)
 	route_add_option(options, "--server", removes_server ? "none" : api_text(call, "server"));
 	add_count_option(options, "--max-users", json_object_get(call->input, "max_users"));
 	add_count_option(options, "--max-aliases", json_object_get(call->input, "max_aliases"));
+	add_expiry_option(options, "--trash-expire", json_object_get(call->input, "trash_expire_days"));
+	add_expiry_option(options, "--junk-expire", json_object_get(call->input, "junk_expire_days"));
 	if (route_has(call, "address_book"))
 		(void)json_array_append_new(options,
 		                            json_string(route_is_true(call, "address_book") ? "--address-book"
@@ -191,9 +213,11 @@ static json_t *delete_domain_admin(struct api_call *call)
 }
 
 /* clang-format off */
+#define EXPIRY_DAYS_TYPE "integer|'never'|null"
 #define DOMAIN_TYPE \
 	"{name:string default:boolean quota:integer|null used:integer|null user_quota:integer|null server:string|null " \
 	"state:'active'|'suspended'|'deleting' max_users:integer|null users:integer|null max_aliases:integer|null " \
+	"trash_expire_days:" EXPIRY_DAYS_TYPE " junk_expire_days:" EXPIRY_DAYS_TYPE " " \
 	"aliases:integer|null admins:[string] address_book:boolean has_postmaster:boolean admins_keep_names?:boolean}"
 #define INPUT_DOMAIN { "domain", .help = "The domain's name.", .resolve = api_domain, .as = API_OPERAND }
 #define INPUTS_OF_DOMAIN(of_limits) \
@@ -202,6 +226,9 @@ static json_t *delete_domain_admin(struct api_call *call)
 	{ "max_users", "integer|null", .flags = of_limits, .help = "The limit on the number of users and rooms. Null removes it." }, \
 	{ "max_aliases", "integer|null", .flags = of_limits, .help = "The limit on the number of aliases. Null removes it." }, \
 	{ "server", "string|null", .flags = of_limits, .help = "The server of the domain's new users. Null stands for any." }, \
+	{ "trash_expire_days", EXPIRY_DAYS_TYPE, .help = "Mail is expunged after 1 to 3650 days in a user's Trash, " \
+	  "including mail that is there already. Null follows the key `trash_expire`." }, \
+	{ "junk_expire_days", EXPIRY_DAYS_TYPE, .help = "The same for Junk and `junk_expire`." }, \
 	{ "address_book", "boolean", .help = "Whether its users have a read-only address book of each other and its aliases." }
 
 const struct api_route domains_routes[] = {

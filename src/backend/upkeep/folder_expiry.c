@@ -1,6 +1,6 @@
-/* folder_expiry.c - expunges what has been in a user's Trash or Junk for trash_expire or junk_expire. Each run walks
- * the names of all mailboxes, so it needs no state that a failover or a move could lose. Whatever fails is left to the
- * next run.
+/* folder_expiry.c - expunges what has been in a user's Trash or Junk for trash_expire or junk_expire, or for the days
+ * that their domain has chosen instead. Each run walks the names of all mailboxes, so it needs no state that a failover
+ * or a move could lose. Whatever fails is left to the next run.
  *
  * A folder with old mail can become the Trash by a rename or a new special use. So a walk notes in an attribute when it
  * first finds that a folder expires, and no message counts as older than that note. */
@@ -8,12 +8,17 @@
 #include <sys/param.h>
 
 #include "clock.h"
+#include "domain.h"
+#include "domain_expiry.h"
 #include "log.h"
 #include "mail_metadata.h"
 #include "mailbox_walk.h"
 #include "move_gate.h"
+#include "naming.h"
+#include "registry.h"
 #include "store_records.h"
 #include "time_trust.h"
+#include "user_name.h"
 #include "words.h"
 
 #define EXPIRING_SINCE "expiring"       /* ACCOUNT_USER's attribute of a folder: "USES TIME" */
@@ -31,18 +36,56 @@ struct expiry_batch {
 	char note[48];     /* empty: it is removed */
 };
 
-/* Those of USES for which an age is set. */
-static unsigned expiring_uses(const struct config *c, unsigned uses)
+/* In seconds; 0: never. */
+struct expiry_ages {
+	uint64_t trash, junk;
+};
+
+static struct expiry_ages site_expiry_ages(const struct config *c)
 {
-	return uses & ((config_number(c, "trash_expire") > 0 ? SPECIAL_USE_TRASH : 0u) |
-	               (config_number(c, "junk_expire") > 0 ? SPECIAL_USE_JUNK : 0u));
+	return (struct expiry_ages){ config_number(c, "trash_expire"), config_number(c, "junk_expire") };
+}
+
+static void apply_domain_expiry(const json_t *record, const char *member, uint64_t *age_s)
+{
+	const uint64_t days = domain_expiry_days(record, member);
+
+	if (days == DOMAIN_EXPIRY_NEVER)
+		*age_s = 0;
+	else if (days != DOMAIN_EXPIRY_DEFAULT)
+		*age_s = days * 24 * 3600;
+}
+
+/* Replace AGES by those that the domain of OWNER has chosen. False: its choice is not known for certain. */
+static bool read_domain_ages(const struct config *c, struct bytes owner, struct expiry_ages *ages)
+{
+	const struct bytes domain = domain_of_user(c, owner);
+	struct registry_txn *t;
+	const json_t *record;
+	bool is_certain;
+
+	if (domain.n == 0)
+		return true;
+	t = registry_read();
+	record = domain_find(t, domain);
+	apply_domain_expiry(record, DOMAIN_TRASH_EXPIRY, &ages->trash);
+	apply_domain_expiry(record, DOMAIN_JUNK_EXPIRY, &ages->junk);
+	is_certain = registry_is_certain(t, REGISTRY_TO_DESTROY);
+	registry_end(&t);
+	return is_certain;
+}
+
+/* Those of USES for which an age is set. */
+static unsigned expiring_uses(struct expiry_ages ages, unsigned uses)
+{
+	return uses & ((ages.trash > 0 ? SPECIAL_USE_TRASH : 0u) | (ages.junk > 0 ? SPECIAL_USE_JUNK : 0u));
 }
 
 /* The shorter of the ages that apply to USES; 0: none does. */
-static uint64_t expiry_age_s(const struct config *c, unsigned uses)
+static uint64_t expiry_age_s(struct expiry_ages ages, unsigned uses)
 {
-	const uint64_t trash = (uses & SPECIAL_USE_TRASH) != 0 ? config_number(c, "trash_expire") : 0;
-	const uint64_t junk = (uses & SPECIAL_USE_JUNK) != 0 ? config_number(c, "junk_expire") : 0;
+	const uint64_t trash = (uses & SPECIAL_USE_TRASH) != 0 ? ages.trash : 0;
+	const uint64_t junk = (uses & SPECIAL_USE_JUNK) != 0 ? ages.junk : 0;
 
 	return trash == 0 || junk == 0 ? trash + junk : MIN(trash, junk);
 }
@@ -95,12 +138,17 @@ static void find_expired_messages(struct expiry_batch *x, struct store_view *v, 
 static void examine_folder(struct expiry_batch *x, struct store_view *v, struct bytes name, mailbox_id_t id)
 {
 	const struct attribute of = { .user = BYTES_LIT(ACCOUNT_USER), .name = BYTES_LIT(EXPIRING_SINCE) };
-	const unsigned uses = expiring_uses(x->backend->cfg, owners_use_of(x, v, name));
-	const uint64_t age_s = expiry_age_s(x->backend->cfg, uses), now = (uint64_t)clock_wall_s();
-	uint64_t noted_uses, since;
+	const uint64_t now = (uint64_t)clock_wall_s();
+	unsigned uses = owners_use_of(x, v, name) & (SPECIAL_USE_TRASH | SPECIAL_USE_JUNK);
+	struct expiry_ages ages = site_expiry_ages(x->backend->cfg);
+	uint64_t age_s, noted_uses, since;
 	struct bytes note, word;
 	const bool has_note = store_view_attribute(v, id, &of, &note, NULL) == STORE_OK;
 
+	if (uses != 0 && !read_domain_ages(x->backend->cfg, buffer_bytes(&x->owner), &ages))
+		return;
+	uses = expiring_uses(ages, uses);
+	age_s = expiry_age_s(ages, uses);
 	if ((age_s == 0 && !has_note) || move_gate_has_moved(x->backend, name))
 		return;
 	if (age_s == 0) {
@@ -146,12 +194,22 @@ static void clear_expiry_batch(struct expiry_batch *x)
 	*x = (struct expiry_batch){ .backend = x->backend };
 }
 
+static bool must_expiry_wait(const struct config *c)
+{
+	if (!time_is_trusted())
+		return true;
+	/* With other naming rules than the site's, a user could be assigned to the wrong domain. */
+	if (naming_disagrees(c, NULL))
+		return true;
+	return user_names_have_domains(c) && !registry_suits(REGISTRY_TO_DESTROY);
+}
+
 static bool expire_folders(struct task *t)
 {
 	struct name_walk w = { .stores = t->backend->stores };
 	struct expiry_batch x = { .backend = t->backend };
 
-	if (!time_is_trusted()) {
+	if (must_expiry_wait(t->backend->cfg)) {
 		log_event(LOG_DEBUG, "backend.expiry.waits");
 		return true;
 	}
@@ -170,9 +228,15 @@ static bool expire_folders(struct task *t)
 	return t->disk_failures == 0;
 }
 
+/* A domain's age is at least a day, so the longest pause suits it. The walk also runs while no domain has one, because
+ * it removes the notes, which would otherwise deny old mail its full time when an age is set again. */
 static uint64_t folder_expiry_pause_ms(const struct backend *b)
 {
-	return MIN(expiry_age_s(b->cfg, SPECIAL_USE_TRASH | SPECIAL_USE_JUNK) * 1000 / 4, FOLDER_EXPIRY_MAX_PAUSE_MS);
+	const uint64_t age_s = expiry_age_s(site_expiry_ages(b->cfg), SPECIAL_USE_TRASH | SPECIAL_USE_JUNK);
+
+	if (age_s == 0 && user_names_have_domains(b->cfg))
+		return FOLDER_EXPIRY_MAX_PAUSE_MS;
+	return MIN(age_s * 1000 / 4, FOLDER_EXPIRY_MAX_PAUSE_MS);
 }
 
 struct background_job folder_expiry = {

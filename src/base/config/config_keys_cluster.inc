@@ -146,7 +146,7 @@
 	{ "quota_warnings", "B", CONFIG_WORDS, "80 95", 0, 0, NULL, KEY_RELOAD,
 	  "Percentages of a user's limit at which they get a [message](../quotas.md#warn-users) in their INBOX; 0: none" },
 	{ "trash_expire", "B", CONFIG_NUMBER, "0", 0, 1ull << 32, "s", KEY_RELOAD,
-	  "Seconds after which a message in a user's Trash is [expunged](../quotas.md#empty-trash-and-junk), such as 30d; 0: never" },
+	  "Seconds after which a message in a user's Trash is [expunged](../quotas.md#empty-trash-and-junk), such as 30d; 0: never. A domain can override it" },
 	{ "junk_expire", "B", CONFIG_NUMBER, "0", 0, 1ull << 32, "s", KEY_RELOAD, "The same for Junk" },
 	{ "lmtp_strict_quota", "B", CONFIG_SWITCH, "no", 0, 0, NULL, KEY_RELOAD,
 	  "Refuse the message that would exceed a limit; otherwise that one is delivered, and the next ones are refused" },

@@ -10,6 +10,7 @@
 #include "daemon_features.h"
 #include "dkim_material.h"
 #include "domain_edit.h"
+#include "domain_expiry.h"
 #include "domain_limits.h"
 #include "quota_size.h"
 #include "registry_remote.h"
@@ -22,6 +23,13 @@ static const struct {
 } domain_limit_names[DOMAIN_ITEMS] = {
 	[DOMAIN_USERS] = { "--max-users", "users", "max_users" },
 	[DOMAIN_ALIASES] = { "--max-aliases", "aliases", "max_aliases" },
+};
+
+static const struct {
+	const char *option, *member, *folder;
+} domain_expiry_names[] = {
+	{ "--trash-expire", DOMAIN_TRASH_EXPIRY, "Trash" },
+	{ "--junk-expire", DOMAIN_JUNK_EXPIRY, "Junk" },
 };
 
 struct domain_command {
@@ -170,6 +178,42 @@ static bool check_may_have_address_book(const struct domain_command *c, struct f
 	       daemon_features_check(c->config, NAMING_KNOWS_COLLEAGUES, "a domain can have an address book", why);
 }
 
+/* "30d" is how the keys spell 30 days. */
+static bool parse_domain_expiry(const char *text, uint64_t *days_r)
+{
+	struct bytes number = bytes_of(text);
+
+	*days_r = strcmp(text, "never") == 0 ? DOMAIN_EXPIRY_NEVER : DOMAIN_EXPIRY_DEFAULT;
+	if (strcmp(text, "never") == 0 || strcmp(text, "default") == 0)
+		return true;
+	if (bytes_ends(number, BYTES_LIT("d")))
+		number.n--;
+	return bytes_to_u64(number, DOMAIN_EXPIRY_MAX_DAYS, days_r) && *days_r > 0;
+}
+
+static bool sets_domain_expiry(const struct args *a)
+{
+	return args_number(a, "--trash-expire", DOMAIN_EXPIRY_DEFAULT) != DOMAIN_EXPIRY_DEFAULT ||
+	       args_number(a, "--junk-expire", DOMAIN_EXPIRY_DEFAULT) != DOMAIN_EXPIRY_DEFAULT;
+}
+
+/* A master of an earlier release would follow its keys, and expunge mail that the domain keeps. */
+static bool check_may_have_expiry(const struct domain_command *c, struct fault *why)
+{
+	return domain_check_virtual(c->config, "a domain's expiry", why) &&
+	       daemon_features_check(c->config, NAMING_KNOWS_DOMAIN_EXPIRY, "a domain can have its own expiry", why);
+}
+
+static void edit_domain_expiry(const struct args *a, json_t *record)
+{
+	for (size_t i = 0; i < sizeof(domain_expiry_names) / sizeof(domain_expiry_names[0]); i++) {
+		const char *option = domain_expiry_names[i].option;
+
+		if (args_has(a, option))
+			domain_expiry_set(record, domain_expiry_names[i].member, args_number(a, option, 0));
+	}
+}
+
 static bool edit_settings(struct domain_command *c, struct registry_txn *t, struct fault *why)
 {
 	const struct args *a = c->args;
@@ -185,6 +229,7 @@ static bool edit_settings(struct domain_command *c, struct registry_txn *t, stru
 		registry_set_text(record, "server", buffer_bytes(&c->server));
 	if (sets_address_book(a))
 		registry_set_flag(record, COLLEAGUES_ENABLED, args_has(a, "--address-book"));
+	edit_domain_expiry(a, record);
 	edit_domain_limits(c, t);
 	return !args_has(a, "--quota") || domain_edit_quota(t, c->config, c->domain, args_number(a, "--quota", 0), why);
 }
@@ -337,6 +382,26 @@ static void print_domain_restrictions(struct domain_command *c, struct registry_
 	}
 }
 
+static void print_domain_expiry(struct printer *out, const json_t *record)
+{
+	for (size_t i = 0; i < sizeof(domain_expiry_names) / sizeof(domain_expiry_names[0]); i++) {
+		const char *member = domain_expiry_names[i].member, *folder = domain_expiry_names[i].folder;
+		const uint64_t days = domain_expiry_days(record, member);
+
+		if (days == DOMAIN_EXPIRY_DEFAULT) {
+			printer_field(out, member, cell_str(NULL));
+			printer_text(out, "mail in %s expires: by the site's default\n", folder);
+		} else if (days == DOMAIN_EXPIRY_NEVER) {
+			printer_field(out, member, cell_str("never"));
+			printer_text(out, "mail in %s expires: never\n", folder);
+		} else {
+			printer_field(out, member, quota_number_cell(days));
+			printer_text(out, "mail in %s expires: after %llu day%s\n", folder, (unsigned long long)days,
+			             days == 1 ? "" : "s");
+		}
+	}
+}
+
 static void print_admins(struct domain_command *c, struct registry_txn *t, const json_t *admins)
 {
 	static const struct table_column columns[] = { { "name", NULL, 0, false },
@@ -374,6 +439,7 @@ static bool show_domain(void *arg, struct registry_txn *t, struct fault *why)
 	printer_field(c->args->out, "address_book", cell_bool(json_get_flag(record, COLLEAGUES_ENABLED)));
 	if (json_get_flag(record, COLLEAGUES_ENABLED))
 		printer_text(c->args->out, "address book: its users see each other\n");
+	print_domain_expiry(c->args->out, record);
 	print_domain_restrictions(c, t, domain_state_of(record));
 	print_admins(c, t, json_object_get(record, "admins"));
 	return true;
@@ -415,6 +481,8 @@ static bool apply_to_domain(struct domain_command *c, registry_update_fn *fn, st
 	    (fn == suspend_domain && !check_may_restrict(c, "suspended", why)))
 		return false;
 	if (has_settings && args_has(c->args, "--address-book") && !check_may_have_address_book(c, why))
+		return false;
+	if (has_settings && sets_domain_expiry(c->args) && !check_may_have_expiry(c, why))
 		return false;
 	return registry_remote_once(c->config, fn, c, why) &&
 	       (!sets_limit || registry_remote_once(c->config, recount_domain, c, why));
@@ -471,11 +539,13 @@ static bool check_domain_set(const struct args *a, struct fault *why)
 {
 	return args_has(a, "--quota") || args_has(a, "--user-quota") || args_has(a, "--server") ||
 	       args_has(a, "--add-admin") || args_has(a, "--remove-admin") || args_has(a, "--max-users") ||
-	       args_has(a, "--max-aliases") || sets_address_book(a) ||
-	       fault_set(why, FAULT_CLIENT, "give at least one setting");
+	       args_has(a, "--max-aliases") || sets_address_book(a) || args_has(a, "--trash-expire") ||
+	       args_has(a, "--junk-expire") || fault_set(why, FAULT_CLIENT, "give at least one setting");
 }
 
 /* clang-format off */
+static_assert(DOMAIN_EXPIRY_MAX_DAYS == 3650, "the texts below, the API and the console name the limit");
+#define DOMAIN_EXPIRY_FORMS "a number of days from 1 to 3650, never, or default"
 #define DOMAIN_SETTINGS \
 	{ .name = "--quota", .value = "SIZE", .parse = quota_parse_kb, .expects = QUOTA_SIZE_FORMS, \
 	  .help = "Limit the mail of the entire domain, such as to `50G`. `none` removes the limit." }, \
@@ -487,6 +557,11 @@ static bool check_domain_set(const struct args *a, struct fault *why)
 	  .help = "Limit the number of its aliases. `none` removes the limit." }, \
 	{ .name = "--server", .value = "SERVER", .flags = OPTION_NOT_EMPTY, \
 	  .help = "The server on which `roost user create` places them, or `none`." }, \
+	{ .name = "--trash-expire", .value = "DAYS", .parse = parse_domain_expiry, .expects = DOMAIN_EXPIRY_FORMS, \
+	  .help = "Expunge mail after 1 to 3650 days in a user's Trash, including mail that is there already. " \
+	          "`never` keeps it, and `default` follows the key `trash_expire`." }, \
+	{ .name = "--junk-expire", .value = "DAYS", .parse = parse_domain_expiry, .expects = DOMAIN_EXPIRY_FORMS, \
+	  .help = "The same for Junk and `junk_expire`." }, \
 	{ .name = "--address-book", .help = "Give its users a read-only address book of each other and its aliases." }, \
 	{ .name = "--no-address-book", .excludes = "--address-book", .help = "Remove that book. This is the default." }
 

@@ -2,7 +2,7 @@
 
 import { get, patch, path, post, put, remove } from "../shared/api.js";
 import { h } from "../shared/dom.js";
-import { checkbox, field } from "../shared/form.js";
+import { checkbox, field, select } from "../shared/form.js";
 import { size } from "../shared/format.js";
 import { pagedList } from "../shared/list.js";
 import { loaded } from "../shared/load.js";
@@ -93,6 +93,37 @@ function setAddressBook({ name, address_book: checked }, after) {
 	});
 }
 
+// The number of days is shown, and required, only when it is chosen.
+function expiryFields(folder, name, value) {
+	const hasDays = typeof value === "number";
+	const days = field(`Days in ${folder}`, name, { type: "number", min: "1", max: "3650", required: true, value: String(hasDays ? value : 30) });
+	const show = isChosen => days.hidden = days.querySelector("input").disabled = !isChosen;
+	show(hasDays);
+	return [select(`Mail in ${folder}`, `${name}_choice`, [["default", "Follow the site's default"], ["never", "Never delete it"], ["days", "Delete it after some days"]],
+		{ value: hasDays ? "days" : value ?? "default", onchange: event => show(event.target.value === "days") }), days];
+}
+
+function setExpiry(domain, after) {
+	const chosen = (values, name) => ({ default: null, never: "never", days: Number(values[name]) })[values[`${name}_choice`]];
+	return change({
+		title: `Trash and Junk of ${domain.name}`,
+		text: "This applies to all users of the domain. Older messages that are already in these folders will be deleted too: "
+			+ "within an hour if you shorten the time, and after the chosen days if the folder has kept its mail until now.",
+		fields: [expiryFields("Trash", "trash_expire_days", domain.trash_expire_days), expiryFields("Junk", "junk_expire_days", domain.junk_expire_days)],
+		action: "Save",
+		submit: values => patch(path`/domains/${domain.name}`,
+			{ trash_expire_days: chosen(values, "trash_expire_days"), junk_expire_days: chosen(values, "junk_expire_days") }),
+		done: "The settings were saved.",
+		after,
+	});
+}
+
+function expiryText(days) {
+	if (days === null)
+		return quiet("The site's default");
+	return days === "never" ? "Never deleted" : `Deleted after ${days} ${days === 1 ? "day" : "days"}`;
+}
+
 function addAdmin({ name, admins_keep_names: keepsNames }, after) {
 	const warning = !keepsNames && banner("warning", h("p", "Choose a separate account without mail. For an administrator, names such as Sent mean shared folders, "
 		+ "so their client may save private mail there. The settings domain_admins_keep_names: yes and defaultacl: none prevent that."));
@@ -177,6 +208,8 @@ function settingsCard(domain, isAdmin, reload) {
 		["Aliases", countOf(domain.aliases, domain.max_aliases)],
 		["New users", [domain.user_quota === null ? "No quota" : `${size(domain.user_quota)} each`, `, on ${domain.server ?? "any server"}`]],
 		["Address book", domain.address_book ? "Users see each other" : quiet("Off"), rowButton("Change", "the address book", () => setAddressBook(domain, reload))],
+		["Mail in Trash", expiryText(domain.trash_expire_days), rowButton("Change", "the expiry of Trash", () => setExpiry(domain, reload))],
+		["Mail in Junk", expiryText(domain.junk_expire_days), rowButton("Change", "the expiry of Junk", () => setExpiry(domain, reload))],
 	]), sendLimit(path`/domains/${domain.name}`, isAdmin));
 }
 

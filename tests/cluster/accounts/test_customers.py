@@ -137,8 +137,8 @@ def test_a_released_daemon_prevents_all_but_a_plain_deletion(m, record):
     add_customer(m, "early.example")
     with contextlib.closing(registry.connect(m)) as r:
         present = r.get(record)
-        r.put(record, {key: value for key, value in present.items() if key not in ("access_rules", "colleagues")})
-        for words in "suspend", "set --max-users 5", "set --address-book", "delete --purge --yes":
+        r.put(record, {key: value for key, value in present.items() if key not in ("access_rules", "colleagues", "domain_expiry")})
+        for words in "suspend", "set --max-users 5", "set --address-book", "set --junk-expire never", "delete --purge --yes":
             assert f"upgraded, and {record.rpartition('/')[2]} is not" in tool(m, f"domain {words} early.example", 1)
         tool(m, "domain delete early.example")
         r.put(record, present)

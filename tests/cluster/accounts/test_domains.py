@@ -89,7 +89,7 @@ def test_create_set_and_delete(m):
     m.roost("domain", "set", "bücher.example", "--server", "BackendB", "--user-quota", "none")
     settings = {"domain": "xn--bcher-kva.example", "quota_kb": 1536 << 10, "used_kb": 0, "user_quota_kb": None, "server": "backendb", "state": "active"}
     assert m.json("domain", "show", "bücher.example") == {**settings, "admins": [], "users": None, "max_users": None, "aliases": None, "max_aliases": None,
-                                                          "address_book": False}
+                                                          "address_book": False, "trash_expire_days": None, "junk_expire_days": None}
     assert settings in m.json("domain", "list")["domains"]
     m.roost("domain", "delete", "bücher.example")
     assert "there is no domain" in refusal(m, "domain", "show", "bücher.example")

@@ -218,7 +218,8 @@ def test_application_passwords(site, admin):
 def test_domains(admin):
     domain = admin.post("/domains", {"name": "Drei.Example", "user_quota": "1M", "server": "backendb"})
     assert domain == {"name": "drei.example", "default": False, "quota": None, "used": None, "user_quota": 1 << 20, "server": "backendb", "admins": [],
-                      "address_book": False, "has_postmaster": False, "state": "active", "users": None, "max_users": None, "aliases": None, "max_aliases": None}
+                      "address_book": False, "has_postmaster": False, "state": "active", "users": None, "max_users": None, "aliases": None, "max_aliases": None,
+                      "trash_expire_days": None, "junk_expire_days": None}
     admin.refused(409, "POST", "/domains", {"name": "drei.example"})
     admin.refused(422, "POST", "/domains", {"name": "no domain"})
     user = admin.post("/users", {"name": "fred@drei.example"})
@@ -233,6 +234,12 @@ def test_domains(admin):
     admin.delete("/users/fred@drei.example", purge=True)
     assert "default" in admin.refused(422, "POST", "/tokens", {"name": "x", "scopes": ["all:write"], "domain": "example.org"})
     customer = admin.with_token("all:write", domain="drei.example")
+    for days in 0, -1, 3651, 1.5, "30", "default":
+        customer.refused(422, "PATCH", "/domains/drei.example", {"trash_expire_days": days})
+    customer.refused(403, "PATCH", "/domains/example.org", {"trash_expire_days": 1})
+    expiry = {"trash_expire_days": 3650, "junk_expire_days": "never"}
+    assert customer.patch("/domains/drei.example", expiry).items() >= expiry.items()
+    assert customer.patch("/domains/drei.example", {"trash_expire_days": None}).items() >= {**expiry, "trash_expire_days": None}.items()
     admin.delete("/domains/drei.example")
     customer.refused(401, "POST", "/users", {"name": "back@drei.example"})
     assert "drei.example" not in names(admin.items("/domains", limit=1))

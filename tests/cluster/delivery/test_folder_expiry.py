@@ -1,4 +1,5 @@
-"""trash_expire and junk_expire expunge what has been in those folders for too long, and nothing else."""
+"""trash_expire and junk_expire, or the days of a domain, expunge what has been in those folders for too long, and nothing else."""
+import contextlib
 import time
 
 import pytest
@@ -76,3 +77,74 @@ def test_old_mail_gets_the_whole_time_when_its_folder_becomes_the_trash(m, comma
     must(c, command)
     wait_for(lambda: messages(c, folder) == 0, "the trash is empty")
     assert time.monotonic() - began >= 2
+
+
+def test_a_domain_has_its_own_ages():
+    def counts(user):
+        with contextlib.closing(m.raw(master.imap).login_by_proxy(user)) as c:
+            return messages(c, "Trash"), messages(c, "Junk")
+
+    def fill(user):
+        with contextlib.closing(m.raw(master.imap).login_by_proxy(user)) as c:
+            add(c, "Trash")
+            add(c, "Junk")
+
+    def skip(seconds):
+        nonlocal skipped
+        skipped += seconds
+        uptime = status(master)["uptime_s"]
+        clock.set(skipped)
+        wait_for(lambda: status(master)["uptime_s"] >= uptime + seconds, "the time has passed")
+        wait_for_trust(master)
+
+    limits = {"specialuse_trash": "Trash", "specialuse_junk": "Junk", "virtdomains": "userid", "defaultdomain": "example.org"}
+    users = ann, bob, fred = "ann@short.example", "bob@keep.example", "fred"
+    m = Murder(users, backends={"backenda": ["backenda1", "backenda2"]}, limits=limits, site=False)
+    clock, skipped = Clock(m.mupdate, *m.members.values(), uptime=True), 0
+    with m:
+        master = m.wait_master()
+        wait_for(lambda: status(master)["keeps_accounts"], "accounts are kept")
+        m.roost("domain", "create", "short.example", "--trash-expire", "1")
+        m.roost("domain", "create", "keep.example", "--trash-expire", "never", "--junk-expire", "3650d")
+        for user in users:
+            must(m.at("admin", master), f"CREATE user/{user}")
+            fill(user)
+        for days in "0", "3651", "12h", "1.5", "d":
+            assert "from 1 to 3650" in m.roost("domain", "set", "short.example", "--trash-expire", days, status=2)
+        assert "Trash expires: after 1 day\nmail in Junk expires: by the site's default" in m.roost("domain", "show", "short.example")
+
+        # The keys apply only where a domain has no age, including the default domain.
+        wait_for(lambda: "example.org" in m.roost("domain", "list"), "the default domain has its record")
+        m.roost("domain", "set", "example.org", "--junk-expire", "never")
+        reload(master, trash_expire="1s", junk_expire="1s")
+        wait_for(lambda: counts(fred) == (0, 1), "the key applies")
+        fill(fred)
+        wait_for(lambda: counts(fred) == (0, 2), "a later walk has passed")
+        assert (counts(ann), counts(bob)) == ((1, 0), (1, 1))
+
+        # Without the directory, the master cannot know whether a domain has chosen "never" meanwhile.
+        waits = master.text().count("backend.expiry.waits")
+        m.mupdate.stop()
+        wait_for(lambda: master.text().count("backend.expiry.waits") > waits, "expiry waits")
+        fill(fred)
+        waits = master.text().count("backend.expiry.waits")
+        wait_for(lambda: master.text().count("backend.expiry.waits") > waits + 10, "ten walks were due")
+        assert counts(fred) == (1, 3)
+        m.mupdate.start()
+        wait_for(lambda: m.master() and "changed" in m.roost("domain", "set", "keep.example", "--trash-expire", "default", check=False), "the directory is back")
+        wait_for(lambda: (counts(bob), counts(fred)) == ((0, 1), (0, 3)), "the key applies again")
+
+        # The other member has no keys, so only the domains' ages apply after a failover.
+        m.wait_master().stop()
+        master = wait_for(m.master, "the replica has taken over")
+        fill(fred)
+        skip(DAY)
+        skip(3600 - 10)  # a walk that is due during a jump is dropped, because the lease lapses
+        wait_for(lambda: counts(ann) == (0, 0), "the hourly walk has passed")
+        assert (counts(bob), counts(fred)) == ((0, 1), (1, 4))
+        roost("undelete", "user/ann/Trash@short.example", "--messages", master)
+        assert counts(ann) == (1, 0)
+
+        m.roost("domain", "delete", "keep.example", "--purge", "--yes")
+        m.roost("domain", "create", "keep.example")
+        assert m.json("domain", "show", "keep.example")["junk_expire_days"] is None

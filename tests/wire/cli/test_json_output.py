@@ -206,7 +206,7 @@ def test_domains_and_quotas(site):
     assert result(site, "domain", "set", "new.example", "--server", "none") == {"domain": "new.example", "result": "changed"}
     row = {"domain": "new.example", "quota_kb": None, "used_kb": None, "user_quota_kb": None, "server": None, "state": "active"}
     assert result(site, "domain", "show", "new.example") == {**row, "admins": [], "users": None, "max_users": None, "aliases": None, "max_aliases": None,
-                                                             "address_book": False}
+                                                             "address_book": False, "trash_expire_days": None, "junk_expire_days": None}
     assert ("MX", "10 mail.new.example.") in pick(result(site, "dns", "new.example")["records"], "type", "value")
     assert result(site, "domain", "list") == {"domains": [row]}
     assert result(site, "dkim", "show") == {"keys": []}

@@ -140,7 +140,7 @@ layer_uses = {
   'cli/move': ['cli/command'],
   'cli/queue': ['cli/command'],
   'cli/sieve': ['cli/command'],
-  'cli/status': ['cli/command'],
+  'cli/status': ['cli/command', 'login'],
   'cli/store': ['cli/command'],
   'cli/trace': ['cli/command'],
   'cli/domains': ['cli/move'],

@@ -178,11 +178,11 @@ static const struct cli_command *const api_commands[] = {
 
 extern const struct cli_command
 	roost_mupdate, roost_mupdate_export, roost_mupdate_import, roost_mupdate_convert, roost_mupdate_etcd,
-	roost_backend, roost_frontend, roost_login,
+	roost_backend, roost_frontend, roost_login, roost_login_slowed, roost_login_unblock,
 	roost_frontend_forget;
 static const struct cli_command *const daemon_commands[] = {
 	&roost_mupdate, &roost_mupdate_export, &roost_mupdate_import, &roost_mupdate_convert, &roost_mupdate_etcd,
-	&roost_backend, &roost_frontend, &roost_login,
+	&roost_backend, &roost_frontend, &roost_login, &roost_login_slowed, &roost_login_unblock,
 	&roost_frontend_forget, NULL
 };
 

@@ -44,6 +44,7 @@ web_files = files(
   'console/rules.js',
   'console/sending.js',
   'console/settings.js',
+  'console/slowed-addresses.js',
   'console/team.js',
   'console/tokens.js',
   'console/trace-decisions.js',

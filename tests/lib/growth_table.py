@@ -40,6 +40,9 @@ LISTS = """
     GET /<missing-users|quarantine|standby|script-failures|mailboxes/one.example!user.ann>
     roost <status|graphs|history|audit|top|queue|archive status|sieve failing>
     roost <admin|domain|token|session|partition|quarantine|standby|queue> list
+    roost login <slowed|unblock 192.0.2.7>
+    GET /slowed-addresses
+    DELETE /slowed-addresses/192.0.2.7
     roost <alias|quota|folder|acl> list --domain one.example
     roost acl list --user $ann
     GET /rights?<user=$ann|domain=one.example>

@@ -9,14 +9,15 @@ from selenium.webdriver.common.keys import Keys
 from browser import Page, chromium
 from fixtures import with_rules
 from local import ADMIN, LocalMurder, password_of
-from roost import SMALL_SEGMENTS, wait_for
+from roost import SMALL_SEGMENTS, Raw, wait_for
 
 NAMING = {"virtdomains": "userid", "defaultdomain": "example.org"}
 MARKUP = "<img src=x onerror=alert(1)><b>"
 
 
 def start_cluster(rules=None):
-    return LocalMurder(users=(), frontends=2, restart=False, settings={**SMALL_SEGMENTS, **NAMING}, frontend_settings=NAMING, rules=rules).start()
+    return LocalMurder(users=(), frontends=2, restart=False, settings={**SMALL_SEGMENTS, **NAMING}, frontend_settings={**NAMING, "login_trusted_networks": "127.0.0.1 ::1"},
+                       rules=rules).start()
 
 
 @contextlib.contextmanager
@@ -271,6 +272,20 @@ def test_limit_lock_and_unlock_a_user(m, page):
     page.click("Keep the forwarding, reply and script")
     submit(page, "Unlock", {"New password": "a new long password"})
     assert accepts(m, "robbed", "a new long password")
+
+
+def test_unblock_an_address(m, page):
+    add_user(m, "clerk")
+    frontend = m.info["frontends"][1]
+    with contextlib.closing(Raw(int(frontend["imap"].rpartition(":")[2]), source="127.0.9.1")) as office:
+        office.send("a LOGIN clerk wrong\r\n")
+        wait_for(lambda: "127.0.9.1" in run(m, "login", "slowed"), "the address is slowed")
+    page.open("/users/clerk/logins")
+    page.wait_text("main", "127.0.9.1 frontend2 1")
+    page.look("slowed-addresses")
+    page.click("Unblock 127.0.9.1")
+    submit(page, "Unblock")
+    page.wait_text("main", "No address is slowed.")
 
 
 def test_disable_rename_delete_and_restore_a_user(m, page):

@@ -50,6 +50,9 @@ enum login_wire_flag {
 	WIRE_IS_SPENT = 1 << 8,
 	WIRE_SUITS_JMAP = 1 << 9,
 	WIRE_LACKS_POSITION = 1 << 10, /* in the answer to a ping: logins fail until it reaches the directory */
+	/* In a ping: peer -> data, as for login_service_list_or_clear(). It is no kind of its own, because an earlier
+	 * release would close the connection, with its logins. That release answers without data. */
+	WIRE_ASKS_SLOWED = 1 << 11,
 };
 
 enum login_tls_fact { TLS_FACT_EXPORTER, TLS_FACT_END_POINT, TLS_FACT_UNIQUE, TLS_FACT_CERTIFIED_NAME, TLS_FACTS };

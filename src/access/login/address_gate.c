@@ -250,6 +250,14 @@ static void admit_waiting(struct address_gate *g, const struct gate_rules *r, co
 		admit_first(g, LANE_REPETITION, caller);
 }
 
+void gate_clear(struct address_gate *g, const struct gate_rules *r, uint64_t now)
+{
+	LIST_EACH(m, &g->guesses)
+	forget_guess(g, guess_at(m));
+	g->next_turn_ms = 0;
+	admit_waiting(g, r, NULL, now);
+}
+
 void gate_enter(struct address_gate *g, const struct gate_rules *r, struct gate_attempt *a, bool is_exempt,
                 uint64_t now)
 {

@@ -55,6 +55,8 @@ void gate_init(struct address_gate *g);
 void gate_fini(struct address_gate *g);
 /* The guesses of the last forget_ms. */
 unsigned gate_recent_guesses(const struct address_gate *g, const struct gate_rules *r, uint64_t now_ms);
+/* Forget all guesses, and end the pause. */
+void gate_clear(struct address_gate *g, const struct gate_rules *r, uint64_t now_ms);
 /* Append the known users with the most recent guesses, as the members of a JSON array. */
 void gate_add_causes(const struct address_gate *g, const struct gate_rules *r, uint64_t now_ms, struct buffer *to);
 

@@ -3,6 +3,7 @@
 #define ROOST_LOGIN_COUNTS_H
 
 #include "buffer.h"
+#include "fault.h"
 
 struct login_service;
 
@@ -10,5 +11,7 @@ struct login_service;
 uint64_t login_service_refusals(struct login_service *s);
 /* Append the addresses whose known users are refused to the status. */
 void login_service_refusals_json(struct login_service *s, struct buffer *to);
+/* throttle_list() if ADDRESS is empty, and otherwise throttle_clear(). False with WHY: it is no address. */
+bool login_service_list_or_clear(struct login_service *s, struct bytes address, struct buffer *to, struct fault *why);
 
 #endif

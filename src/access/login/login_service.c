@@ -255,6 +255,21 @@ void login_service_refusals_json(struct login_service *s, struct buffer *to)
 	throttle_status_json(s->throttle, clock_mono_ms(), to);
 }
 
+bool login_service_list_or_clear(struct login_service *s, struct bytes address, struct buffer *to, struct fault *why)
+{
+	struct throttle_address a;
+
+	if (address.n == 0) {
+		throttle_list(s->throttle, clock_mono_ms(), to);
+		return true;
+	}
+	if (!throttle_address_parse(address, &a, why))
+		return false;
+	throttle_clear(s->throttle, &a, clock_mono_ms(), to);
+	log_event(LOG_INFO, "login.address.unblocked", LOG_BYTES("address", address));
+	return true;
+}
+
 uint64_t login_service_refusals(struct login_service *s)
 {
 	uint64_t total = atomic_load(&s->turned_away);

@@ -121,6 +121,26 @@ void throttle_free(struct throttle **gp)
 	free(g);
 }
 
+static struct throttle_address address_group(const struct ip_address *ip)
+{
+	struct throttle_address a = { .n = ip->n == 4 ? 4 : 8 };
+
+	memcpy(a.bytes, ip->bytes, a.n);
+	return a;
+}
+
+bool throttle_address_parse(struct bytes text, struct throttle_address *a_r, struct fault *why)
+{
+	struct ip_network network;
+
+	if (!ip_network_parse(text, &network))
+		return fault_set(why, FAULT_CLIENT, "expected an address such as 192.0.2.7 or 2001:db8::/64");
+	if (network.bits != 8 * network.base.n && network.bits != 64)
+		return fault_set(why, FAULT_CLIENT, "logins are slowed for one IPv4 address or one IPv6 /64");
+	*a_r = address_group(&network.base);
+	return true;
+}
+
 static struct throttle_address counted_address(const struct rules *rules, const char *peer, bool is_told)
 {
 	struct throttle_address a = { .n = 0 };
@@ -132,9 +152,7 @@ static struct throttle_address counted_address(const struct rules *rules, const 
 		if (ip_network_has(&rules->networks[i], &ip) && !(is_told && ip_address_is_loopback(&ip)))
 			return a;
 	}
-	a.n = ip.n == 4 ? 4 : 8;
-	memcpy(a.bytes, ip.bytes, a.n);
-	return a;
+	return address_group(&ip);
 }
 
 struct throttle_address throttle_address_of(const struct throttle *g, const char *peer)
@@ -309,14 +327,81 @@ size_t throttle_count(struct throttle *g, uint64_t now)
 	return n;
 }
 
-static void add_refusing_address(const struct throttle *g, const struct entry *e, uint64_t now, struct buffer *to)
+static void begin_address_object(const struct throttle_address *a, struct buffer *to)
 {
 	char text[INET6_ADDRSTRLEN];
 	uint8_t bytes[16] = { 0 };
 
-	memcpy(bytes, e->address.bytes, e->address.n);
-	(void)inet_ntop(e->address.n == 4 ? AF_INET : AF_INET6, bytes, text, sizeof(text));
-	buffer_addf(to, "{\"address\":\"%s%s\",\"causes\":[", text, e->address.n == 4 ? "" : "/64");
+	memcpy(bytes, a->bytes, a->n);
+	(void)inet_ntop(a->n == 4 ? AF_INET : AF_INET6, bytes, text, sizeof(text));
+	buffer_addf(to, "{\"address\":\"%s%s\"", text, a->n == 4 ? "" : "/64");
+}
+
+struct slowed_address {
+	struct throttle_address address;
+	unsigned failures;
+	uint64_t pause_ms;
+};
+
+static struct slowed_address describe_slowed(const struct throttle *g, const struct entry *e, uint64_t now)
+{
+	return (struct slowed_address){ .address = e->address,
+		                        .failures = gate_recent_guesses(&e->gate, &g->rules->gate, now),
+		                        .pause_ms = e->gate.next_turn_ms > now ? e->gate.next_turn_ms - now : 0 };
+}
+
+static void add_slowed_array(const struct slowed_address *slowed, size_t n, struct buffer *to)
+{
+	buffer_add_u8(to, '[');
+	for (size_t i = 0; i < n && slowed[i].failures > 0; i++) {
+		buffer_add_str(to, i > 0 ? "," : "");
+		begin_address_object(&slowed[i].address, to);
+		json_key_u64(to, "failures", slowed[i].failures);
+		json_key_u64(to, "pause_s", (slowed[i].pause_ms + 999) / 1000);
+		buffer_add_u8(to, '}');
+	}
+	buffer_add_u8(to, ']');
+}
+
+void throttle_list(struct throttle *g, uint64_t now, struct buffer *to)
+{
+	struct slowed_address worst[MAX_LISTED_ADDRESSES + 1] = { 0 }; /* sorted; the last one drops out */
+
+	(void)pthread_mutex_lock(&g->lock);
+	LIST_EACH(m, &g->slowed)
+	{
+		const struct slowed_address slowed = describe_slowed(g, LIST_OBJECT(m, struct entry, in_slowed), now);
+		size_t i = MAX_LISTED_ADDRESSES;
+
+		for (; i > 0 && worst[i - 1].failures < slowed.failures; i--)
+			worst[i] = worst[i - 1];
+		worst[i] = slowed;
+	}
+	(void)pthread_mutex_unlock(&g->lock);
+	add_slowed_array(worst, MAX_LISTED_ADDRESSES, to);
+}
+
+void throttle_clear(struct throttle *g, const struct throttle_address *a, uint64_t now, struct buffer *to)
+{
+	struct slowed_address before;
+	struct entry *e;
+
+	(void)pthread_mutex_lock(&g->lock);
+	e = hold_entry(g, a);
+	before = describe_slowed(g, e, now);
+	g->guesses -= e->gate.guess_count;
+	gate_clear(&e->gate, &g->rules->gate, now);
+	e->shown_ms = 0;
+	list_remove(&e->in_slowed);
+	release_entry(g, e);
+	(void)pthread_mutex_unlock(&g->lock);
+	add_slowed_array(&before, 1, to);
+}
+
+static void add_refusing_address(const struct throttle *g, const struct entry *e, uint64_t now, struct buffer *to)
+{
+	begin_address_object(&e->address, to);
+	buffer_add_str(to, ",\"causes\":[");
 	gate_add_causes(&e->gate, &g->rules->gate, now, to);
 	buffer_add_str(to, "]}");
 }

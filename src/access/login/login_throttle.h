@@ -8,6 +8,8 @@
 #include "address_gate.h"
 #include "config.h"
 
+#define MAX_LISTED_ADDRESSES 100
+
 struct throttle;
 
 struct throttle_options {
@@ -32,6 +34,8 @@ struct throttle_address {
 struct throttle_address throttle_address_of(const struct throttle *g, const char *peer);
 /* The same behind a balancer, where loopback may stand for anybody and is not trusted. */
 struct throttle_address throttle_address_told(const struct throttle *g, const char *peer);
+/* TEXT is an IP address, or an IPv6 /64. False with WHY: it is something else. */
+bool throttle_address_parse(struct bytes text, struct throttle_address *a_r, struct fault *why);
 
 /* As gate_enter(), gate_poll() and gate_leave(). Every attempt that enters must leave. Its wake() is called under the
  * table's lock, on any thread. */
@@ -52,6 +56,10 @@ bool throttle_is_trusted(struct throttle *g, const struct throttle_address *a, u
 uint64_t throttle_delay_ms(const struct throttle *g, unsigned n);
 /* The addresses with a guess in the last forget_ms. */
 size_t throttle_count(struct throttle *g, uint64_t now_ms);
+/* Append those with the most guesses as a JSON array of at most MAX_LISTED_ADDRESSES {address, failures, pause_s}. */
+void throttle_list(struct throttle *g, uint64_t now_ms, struct buffer *to);
+/* Forget the guesses from A, and append such an array, which has A's former state if it had recent ones. */
+void throttle_clear(struct throttle *g, const struct throttle_address *a, uint64_t now_ms, struct buffer *to);
 /* Append "refused_users" to a JSON object, if known users have recently got no turn. */
 void throttle_status_json(struct throttle *g, uint64_t now_ms, struct buffer *to);
 

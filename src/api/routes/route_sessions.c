@@ -1,4 +1,4 @@
-/* route_sessions.c - the sessions of mail clients at all frontends. */
+/* route_sessions.c - the sessions of mail clients at all frontends, and the addresses whose logins are slowed. */
 #include "api_names.h"
 #include "cluster_common.h"
 #include "route_values.h"
@@ -32,6 +32,7 @@ static json_t *delete_sessions(struct api_call *call)
 #define SESSION_TYPE \
 	"{user:string protocol:string address:string since:time frontend:string server:string|null folder:string|null " \
 	"client?:string|null}"
+#define SLOWED_TYPE "[{address:string frontend:string failures:integer pause_s:integer}]"
 
 const struct api_route sessions_routes[] = {
 	{ "GET", "/sessions", "listSessions", "List the connected mail clients",
@@ -45,6 +46,15 @@ const struct api_route sessions_routes[] = {
 	  .inputs = API_INPUTS(INPUT_USER(user_of_settings)),
 	  .result = "{ended:[" SESSION_TYPE "]}",
 	  .command = "session end", .list = "sessions", .handle = delete_sessions },
+	{ "GET", "/slowed-addresses", "listSlowedAddresses", "List the addresses whose logins are slowed",
+	  .description = "Each frontend reports the 100 with the most failures. `problem` names those that did not answer.",
+	  .scope = "sessions",
+	  .result = "{addresses:" SLOWED_TYPE " problem:string|null}", .command = "login slowed" },
+	{ "DELETE", "/slowed-addresses/{address}", "unblockAddress", "Forget the wrong passwords from an address",
+	  .description = "The result has the former state. The status is 503 unless all frontends have forgotten them.",
+	  .scope = "sessions",
+	  .inputs = API_INPUTS({ "address", .help = "An IP address, or an IPv6 /64.", .as = API_OPERAND }),
+	  .result = "{addresses:" SLOWED_TYPE "}", .command = "login unblock" },
 	{ 0 },
 };
 /* clang-format on */

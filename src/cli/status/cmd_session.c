@@ -56,8 +56,7 @@ static void print_session(void *arg, const struct imap_value *word)
 	            cell_optional(program));
 }
 
-/* Nothing is known of a frontend whose address now leads to another. */
-static enum net_probe_result probe_frontend(const struct cluster *c, const struct cluster_node *f)
+enum net_probe_result session_probe_frontend(const struct cluster *c, const struct cluster_node *f)
 {
 	const enum service service = f->at.at[SERVICE_IMAP][0] != '\0' ? SERVICE_IMAP : SERVICE_IMAPS;
 
@@ -71,7 +70,7 @@ static enum net_probe_result probe_frontend(const struct cluster *c, const struc
 /* A frontend keeps its sessions when it loses its connection to the directory. */
 static bool may_be_asked(const struct cluster *c, const struct cluster_node *f)
 {
-	const enum net_probe_result result = f->is_up ? NET_PROBE_RESPONDS : probe_frontend(c, f);
+	const enum net_probe_result result = f->is_up ? NET_PROBE_RESPONDS : session_probe_frontend(c, f);
 
 	if (result == NET_PROBE_UNREACHABLE || result == NET_PROBE_SILENT)
 		(void)fprintf(stderr,

@@ -47,12 +47,19 @@ static bool opens_mailbox(const struct imap_command *c)
 	return c->verb == IMAP_SELECT || c->verb == IMAP_EXAMINE;
 }
 
+/* The argument of XSESSIONS, if C is that command with ACTION. */
+static struct bytes sessions_argument(const struct imap_command *c, const char *action)
+{
+	if (c->verb != IMAP_XSESSIONS || c->word_count < 2)
+		return BYTES_NONE;
+	return bytes_equal_nocase_str(c->words[0], action) ? c->words[1] : BYTES_NONE;
+}
+
 bool admin_audit_applies(const struct names *n, const char *authcid, const struct imap_command *c)
 {
-	const bool ends_sessions = c->verb == IMAP_XSESSIONS && c->word_count > 0 &&
-	                           bytes_equal_nocase_str(c->words[0], "END");
+	const bool changes_access = sessions_argument(c, "END").n > 0 || sessions_argument(c, "UNBLOCK").n > 0;
 
-	return ((c->row->traits & IMAP_T_CHANGES) != 0 || opens_mailbox(c) || ends_sessions) &&
+	return ((c->row->traits & IMAP_T_CHANGES) != 0 || opens_mailbox(c) || changes_access) &&
 	       acts_as_administrator(n, authcid);
 }
 
@@ -70,7 +77,9 @@ static struct bytes owner_of_argument(struct arena *a, const struct names *n, st
 
 static struct bytes describe_imap_arguments(struct arena *a, struct bytes selected, const struct imap_command *c)
 {
-	const struct bytes words[] = { selected, c->mailbox, c->target, c->partition, c->identifier, c->rights };
+	const struct bytes words[] = {
+		selected, c->mailbox, c->target, c->partition, c->identifier, c->rights, sessions_argument(c, "UNBLOCK")
+	};
 	struct buffer text = { 0 };
 
 	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
@@ -88,7 +97,7 @@ static bool concerns_only_own_mail(struct arena *a, const struct names *n, struc
 	const struct bytes mailboxes[] = { selected, c->mailbox, c->target };
 	size_t count = 0, own = 0;
 
-	if (c->verb == IMAP_XSESSIONS && c->word_count > 1)
+	if (sessions_argument(c, "END").n > 0)
 		owners[0] = arena_copy(a, c->words[1]);
 	for (size_t i = 0; i < sizeof(mailboxes) / sizeof(mailboxes[0]); i++) {
 		const struct bytes owner = owner_of_argument(a, n, mailboxes[i]);

@@ -1,11 +1,12 @@
 /* fe_imap_sessions.c - XSESSIONS "LIST" ["user"] and XSESSIONS "END" "user", for administrators: who is connected to
  * this frontend, and the end of a user's sessions. Both answer with a line for each session, but for the one that asks.
  *
- * Each loop looks at its own sessions. */
+ * Each loop looks at its own sessions. fe_imap_slowed.c has the forms "SLOWED" and "UNBLOCK". */
 #include <stdlib.h>
 
 #include "alloc.h"
 #include "fe_imap.h"
+#include "fe_imap_slowed.h"
 #include "fe_part.h"
 #include "log.h"
 #include "names.h"
@@ -70,6 +71,10 @@ enum fe_step fe_cmd_sessions(struct fe_imap *s)
 
 	if (!s->is_admin)
 		return fe_imap_reply(s, "NO", "[NOPERM] only administrators see others' sessions");
+	if (c->word_count == 1 && bytes_equal_nocase_str(c->words[0], "SLOWED"))
+		return fe_imap_list_slowed(s);
+	if (c->word_count == 2 && bytes_equal_nocase_str(c->words[0], "UNBLOCK"))
+		return fe_imap_unblock(s, c->words[1]);
 	if (c->word_count > 2 || (is_end ? c->word_count < 2 : !bytes_equal_nocase_str(c->words[0], "LIST")))
 		return fe_imap_reply(s, "BAD", "expected \"LIST\", with or without a user, or \"END\" and a user");
 	a = must_calloc(1, sizeof(*a) + fe->loops.count * sizeof(a->lines[0]));

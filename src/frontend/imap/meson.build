@@ -20,6 +20,7 @@ layer_sources += files(
   'fe_imap_selected.c',
   'fe_imap_session.c',
   'fe_imap_sessions.c',
+  'fe_imap_slowed.c',
   'fe_imap_trace.c',
   'fe_imap_watch.c',
 )

@@ -13,6 +13,7 @@
 #include "groups.h"
 #include "json.h"
 #include "local_socket.h"
+#include "login_counts.h"
 #include "login_relay.h"
 #include "login_ticket.h"
 #include "outcomes.h"
@@ -117,10 +118,16 @@ static void answer_ping(const struct frontend *fe, struct conn *c, const struct 
 {
 	const struct readiness now = role_readiness(fe->role);
 	struct login_message pong = { .id = ping->id, .code = readiness_allows(&now, GATE_TAKEOVER) };
+	struct buffer slowed = { 0 };
+	struct fault why;
 
 	if (registry_cannot_reach_position(ping->position))
 		pong.flags = WIRE_LACKS_POSITION;
+	if ((ping->flags & WIRE_ASKS_SLOWED) != 0 &&
+	    login_service_list_or_clear(fe->login_service, ping->peer, &slowed, &why))
+		pong.data = buffer_bytes(&slowed);
 	login_message_send(c, &pong);
+	buffer_fini(&slowed);
 }
 
 static void answer_status(struct frontend *fe, struct conn *c, uint64_t id)

@@ -9,6 +9,7 @@ import { loaded } from "../shared/load.js";
 import { banner, button, card, empty, table } from "../shared/widgets.js";
 import { userFactorCard } from "./factors.js";
 import { change, rowButton } from "./parts.js";
+import { slowedCard } from "./slowed-addresses.js";
 import { userTabs } from "./user-tabs.js";
 
 const PROTOCOLS = { api: "API", dav: "CalDAV and CardDAV", http: "HTTP", imap: "IMAP", jmap: "JMAP", pop3: "POP3", sieve: "ManageSieve", smtp: "SMTP" };
@@ -109,6 +110,7 @@ function appPasswordCard(user) {
 	return card("Application passwords", { about: "Users create these on their own page, one for each device." }, list);
 }
 
-export function userLoginsPage({ names: [name] }) {
-	return [userTabs(name, "/logins"), sessionCard(name), refusalCard(name), appPasswordCard(name), userFactorCard(name), recordingCard(name)];
+export function userLoginsPage({ caller, names: [name] }) {
+	return [userTabs(name, "/logins"), sessionCard(name), refusalCard(name), caller.role === "admin" && slowedCard(),
+		appPasswordCard(name), userFactorCard(name), recordingCard(name)];
 }

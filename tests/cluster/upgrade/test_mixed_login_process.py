@@ -3,7 +3,7 @@ import pytest
 
 import released
 from api import Api, basic
-from roost import PASSWORD, status, wait_for
+from roost import PASSWORD, Murder, status, wait_for
 from separated import Site
 
 RELEASE = "ed245a5d475742a55e821a2836ce9afa35f38c1e"
@@ -27,3 +27,5 @@ def test_logins_and_the_api_work_beside_a_released_process(role):
         site.imap(name, password, site.front, "INBOX").logout()
         Api(f"127.0.0.1:{site.front.api}", basic("admin", PASSWORD)).patch(f"/users/{name}", {"password": "another-password"})
         site.imap(name, "another-password", site.front, "INBOX").logout()
+        unblocked = Murder.roost(site, "login", "unblock", "192.0.2.7", status=0 if role == "backends" else 1)
+        assert role == "backends" or (site.front.name in unblocked.stderr and "of an earlier release" in unblocked.stderr)

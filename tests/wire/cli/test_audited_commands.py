@@ -33,6 +33,12 @@ def test_only_a_change_of_senders_is_recorded(site):
     assert recorded(site, "user", "senders", "fred") == []
 
 
+def test_unblocking_an_address_is_recorded(site):
+    (entry,) = recorded(site, "login", "unblock", "192.0.2.7")
+    assert (entry["operation"], entry["state"]) == ("roost login unblock", "succeeded") and "192.0.2.7" in str(entry)
+    assert recorded(site, "login", "slowed") == []
+
+
 def test_copies_of_mail_are_recorded(site, tmp_path):
     (tmp_path / "users").write_text(f"fred bob {PASSWORD}\n")
     for words in (("export", "fred", "--maildir", tmp_path / "mail"),

@@ -113,6 +113,8 @@ def test_sources(site, tmp_path):
 def test_sessions(site):
     assert pick(result(site, "session", "list")["sessions"], "user", "protocol") == [("ann", "imap")]
     assert result(site, "session", "end", "nobody") == {"sessions": []}
+    assert result(site, "login", "slowed") == {"addresses": [], "problem": None}
+    assert result(site, "login", "unblock", "192.0.2.7") == {"addresses": []}
     assert result(site, "session", "record", "ann", "--stop") == {"until": None}
     assert result(site, "session", "recording", "ann")["events"] == []
 

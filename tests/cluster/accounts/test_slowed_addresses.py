@@ -30,7 +30,7 @@ def send_login(frontend, address, name, password):
 
 def guess(frontend, address):
     before = frontend.all_logs().count("login.attempt.refused")
-    with send_login(frontend, address, "nobody", "wrong"):
+    with send_login(frontend, address, f"nobody{before}", "wrong"):
         wait_for(lambda: frontend.all_logs().count("login.attempt.refused") > before, "the guess is checked")
 
 
@@ -76,3 +76,7 @@ def test_list_and_unblock(m):
     refusal = api.request("DELETE", "/slowed-addresses/" + GUESSER)
     assert refusal.status == 503 and two.name in refusal.json["detail"]
     assert rows(m.json("login", "slowed")) == []
+
+    for n in range(101):
+        guess(one, f"198.51.100.{n}")
+    assert len(m.json("login", "slowed")["addresses"]) == 100

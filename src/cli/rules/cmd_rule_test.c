@@ -189,8 +189,8 @@ const struct cli_command roost_rule_test = {
 	               "spam score and no attachment.\n"
 	               "\n"
 	               "A user's own script then runs on the mail that is accepted; `roost sieve run` tries that.",
-	.example = "roost rule test fred@example.org --from pat@example.net --attachment invoice.pdf.exe\n"
-	           "roost rule test sales@example.org --from bills@supplier.example --unverified --client 198.51.100.7 --score spam",
+	.example = "roost rule test fred@example.org --from pat@example.net --attachment a.exe\n"
+	           "roost rule test sales@example.org --from pat@example.net --score spam",
 	.options = OPTIONS(
 		{ .name = "--from", .value = "ADDRESS", .flags = OPTION_REQUIRED | OPTION_ONCE, .help = "Use this visible sender." },
 		{ .name = "--envelope", .value = "ADDRESS", .flags = OPTION_ONCE, .help = "Use this sender in the envelope." },

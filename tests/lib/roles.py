@@ -10,6 +10,7 @@ import threading
 from roost import wait_for
 
 PLACES = "/etc/roost /var/lib/roost* /var/spool/roost /var/backups/roost"
+FINGERPRINTS = "/etc/roost/public/.deployed"  # of certificates that every client sees
 
 
 def files_for(host, account, right):
@@ -41,7 +42,7 @@ def assert_is_separate(host, member="backenda1", more_public=""):
         ("roost-mupdate", "roost-mupdate", "mupdate.conf daemons key.pem", ["/var/lib/roost/mupdate"]),
     ]:
         assert account_of(host, unit) == account
-        readable = {path for path in files_for(host, account, "-r") if not path.startswith((*own, "/var/lib/roost-acme/"))}
+        readable = {path for path in files_for(host, account, "-r") if not path.startswith((*own, "/var/lib/roost-acme/", FINGERPRINTS))}
         assert not (extra := {path for path in readable if path.removeprefix("/etc/roost/").split("/")[0] not in f"{names} {public} samples".split()}), (account, extra)
         assert f"/etc/roost/{account.removeprefix('roost-')}.conf" in readable
         assert not (extra := {path for path in files_for(host, account, "-w") if not path.startswith(tuple(own))}), (account, extra)

@@ -275,7 +275,7 @@ static bool run_rule_change(const struct args *a, struct fault *why)
 
 const struct cli_command roost_rule = {
 	.name = "rule",
-	.summary = "Manage the rules for mail: senders, attachments, devices, footers",
+	.summary = "Manage the rules for senders, attachments and devices",
 	.description = "A rule belongs to the site, a domain or a user. All hosts follow a change within seconds.\n"
 	               "\n"
 	               "Among the lists of senders, a user's wins over their domain's, and that over the site's. Within a "

@@ -27,6 +27,8 @@ def warm_pool(cluster, master):
         for _ in range(2):
             concurrently([functools.partial(upload_script, cluster.frontends[0], user) for user in USERS])
     upload_script(cluster.frontends[0], USERS[-1])
+    # Time passes only when all threads wait. One that is stopped earlier may hold the pool's lock, which is a hang of the loop.
+    time.sleep(1)
 
 
 def test_a_stalled_pool_does_not_block_the_loops():

@@ -48,6 +48,15 @@ def stored(request):
     m.stop()
 
 
+def add_later_fields(results):
+    for row in results["alias list"]["aliases"]:
+        row.setdefault("hidden", False)
+    for row in results["user forward bob"]["addresses"]:
+        row.setdefault("paused", False)
+    results["user forward bob"].update(pause=None, pause_code=None)
+    results["user vacation ann"].update(pause=None, pause_code=None, paused=False)
+
+
 @pytest.mark.older_layout("0.3.0")
 @pytest.mark.sanitized
 def test_clients_find_everything_and_keep_their_states(stored):
@@ -56,8 +65,7 @@ def test_clients_find_everything_and_keep_their_states(stored):
         assert dump(m.members[name]) == expected
         roost("verify", "--archive", "read", m.members[name])
     m.start()
-    for row in shown["operator"]["alias list"]["aliases"]:
-        row.setdefault("hidden", False)  # a field of later releases
+    add_later_fields(shown["operator"])
     assert m.seen_by_users() == shown["users"] and m.seen_by_operator() == shown["operator"]
     m.tool("user", "move", "ann", "backendb")
     assert m.seen_by_users() == shown["users"]

@@ -156,7 +156,7 @@ def test_events_are_registered_and_used():
 
 
 def metric_names(text):
-    return set(re.findall(r"\b(?:roost|process)_[a-z0-9_]+\b(?!\.h)", text.replace("\\n", " ")))
+    return set(re.findall(r"(?<![\w$])(?:roost|process)_[a-z0-9_]+\b(?!\.h)", text.replace("\\n", " ")))
 
 
 def test_metrics_are_documented():

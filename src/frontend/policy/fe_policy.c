@@ -23,7 +23,8 @@
 #include "target_address.h"
 
 #define NO_OBJECTION "DUNNO"
-#define DEVICE_CLASS "roost_device" /* a restriction class of postfix.settings, which marks the message and permits */
+#define DEVICE_CLASS \
+	"permit_roost_device" /* a restriction class of postfix.settings, which marks the message and permits */
 
 struct fe_policy {
 	struct mta_session mta;

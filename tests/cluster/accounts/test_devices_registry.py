@@ -54,7 +54,7 @@ def test_a_network_admits_only_the_devices_own_sender(m):
     m.roost("rule", "device", "fax@example.org", "--network", "192.0.2.32/28", "--limit", "none")
 
     for client in OFFICE, "::ffff:" + OFFICE, "2001:db8::7":
-        assert at_port_25(m, "SCANNER@example.org", client) == "roost_device"
+        assert at_port_25(m, "SCANNER@example.org", client) == "permit_roost_device"
     assert m.ask("device", f"{OFFICE} fax@example.org") == "OK device:fax@example.org"
     for sender, client in [("scanner@example.org", "192.0.2.41"), ("boss@example.org", OFFICE), ("scanner+x@example.org", OFFICE), ("", OFFICE)]:
         assert (at_port_25(m, sender, client), m.ask("device", f"{client} {sender}")) == ("DUNNO", "NOTFOUND")
@@ -67,7 +67,7 @@ def test_a_network_admits_only_the_devices_own_sender(m):
     assert "The device scanner@example.org has reached the limit" in m.roost("status", status=None)
     wait_for(lambda: m.json("rule", "device", "scanner@example.org")["sent"] == 5, "the count is published")
     m.roost("rule", "device", "scanner@example.org", "--limit", "6", "--remove-network", OFFICE)
-    assert (at_port_25(m, "scanner@example.org"), at_port_25(m, "scanner@example.org", "2001:db8::7")) == ("DUNNO", "roost_device")
+    assert (at_port_25(m, "scanner@example.org"), at_port_25(m, "scanner@example.org", "2001:db8::7")) == ("DUNNO", "permit_roost_device")
     assert "needs a network or a login" in m.roost("rule", "device", "fax@example.org", "--remove-network", "192.0.2.32/28", status=1)
 
     count = "sent/" + m.registry.get("devices/example.org")["devices"][1]["id"]
@@ -172,7 +172,7 @@ def test_devices_outlast_a_failover_the_directory_and_all_copies_of_the_registry
     password = m.json("rule", "device", address, "--login", "--network", OFFICE)["password"]
 
     def sends():
-        return at_port_25(m, address) == "roost_device" and session_of(m, address, password).ask("MAIL") == "OK"
+        return at_port_25(m, address) == "permit_roost_device" and session_of(m, address, password).ask("MAIL") == "OK"
 
     master = m.wait_master()
     registry.wait_until_journaled(m, master)
@@ -189,5 +189,5 @@ def test_devices_outlast_a_failover_the_directory_and_all_copies_of_the_registry
         shutil.rmtree(registry.copy_path(daemon))
     for daemon in m.mupdate, master, survivor, m.front:
         daemon.start()
-    wait_for(lambda: at_port_25(m, address) == "roost_device", "the journal has restored the device")
+    wait_for(lambda: at_port_25(m, address) == "permit_roost_device", "the journal has restored the device")
     wait_for(sends, "its password works")

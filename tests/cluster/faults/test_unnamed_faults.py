@@ -1,5 +1,6 @@
 """A minute after a fault without a name, the clients are served or the status is critical. If only one member has the fault, they are served."""
 import functools
+import pathlib
 import signal
 import time
 
@@ -21,14 +22,18 @@ def test_a_member_that_receives_nothing_leaves_the_server_to_its_partner(member)
         assert endure(f"mute,*,backend:{member}", True, *parts) == "served"
 
 
+def count_pool_threads(member):
+    return sum(name.read_text() == "user-pool\n" for name in pathlib.Path(f"/proc/{member.process.pid}/task").glob("*/comm"))
+
+
 def warm_pool(cluster, master):
-    """Scripts are compiled there, by threads of low priority."""
-    with schedule.faults(f"freeze,backend:{master}/user-pool,500,1"):  # so that it gets several threads
-        for _ in range(2):
+    """Scripts are compiled there, by threads of low priority. A thread that starts during a fault runs until its first system call,
+    which may be in the middle of waking a loop. So the pool gets a thread for each user first."""
+    [member] = [member for member in cluster.members if member.name == master]
+    with schedule.faults(f"freeze,backend:{master}/user-pool,500,1"):
+        while count_pool_threads(member) < len(USERS):
             concurrently([functools.partial(upload_script, cluster.frontends[0], user) for user in USERS])
     upload_script(cluster.frontends[0], USERS[-1])
-    # Time passes only when all threads wait. One that is stopped earlier may hold the pool's lock, which is a hang of the loop.
-    time.sleep(1)
 
 
 def test_a_stalled_pool_does_not_block_the_loops():

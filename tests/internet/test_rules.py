@@ -73,6 +73,14 @@ def test_an_allowed_senders_spam_is_forwarded_but_gains_nothing_at_another_domai
     assert site.stored(other, send(site, f"bills@{supplier}", f"in@{firm}", **SPAMMY))[0] == "Junk"
 
 
+@pytest.mark.known_fault("Spam from a network that one domain admits reaches another domain's INBOX through a user's forwarding.")
+def test_a_users_forwarding_gains_an_admitted_sender_nothing_at_another_domain(site, firm):
+    supplier = new_domain(site, spf=None)
+    site.add_user(other := f"{new_subject()}@example.org")
+    site.sh(f"roost user forward ann@{firm} {other}; roost rule allow {supplier} --domain {firm} --network {STRANGER}")
+    assert site.stored(other, send(site, f"bills@{supplier}", f"ann@{firm}", **SPAMMY))[0] == "Junk"
+
+
 def test_a_domain_refuses_a_kind_of_attachment_for_itself_alone(site, firm):
     ann, drawing = f"ann@{firm}", attached.part(name="plan.DWG")
     site.sh(f"roost rule refuse .dwg --domain {firm}; roost rule allow example.net --domain {firm}")

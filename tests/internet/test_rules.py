@@ -73,12 +73,30 @@ def test_an_allowed_senders_spam_is_forwarded_but_gains_nothing_at_another_domai
     assert site.stored(other, send(site, f"bills@{supplier}", f"in@{firm}", **SPAMMY))[0] == "Junk"
 
 
-@pytest.mark.known_fault("Spam from a network that one domain admits reaches another domain's INBOX through a user's forwarding.")
 def test_a_users_forwarding_gains_an_admitted_sender_nothing_at_another_domain(site, firm):
-    supplier = new_domain(site, spf=None)
+    supplier, outside = new_domain(site, spf=None), f"{new_subject()}@example.net"
     site.add_user(other := f"{new_subject()}@example.org")
-    site.sh(f"roost user forward ann@{firm} {other}; roost rule allow {supplier} --domain {firm} --network {STRANGER}")
-    assert site.stored(other, send(site, f"bills@{supplier}", f"ann@{firm}", **SPAMMY))[0] == "Junk"
+    site.add_user(deputy := f"bob@{firm}")
+    site.sh(f"""roost user forward ann@{firm} {deputy}; roost user forward {deputy} {other} {outside}
+                roost rule allow {supplier} --domain {firm} --network {STRANGER}""")
+    subject = send(site, f"bills@{supplier}", f"ann@{firm}", **SPAMMY)
+    folder, found = site.stored(other, subject)
+    assert (folder, found.get_all("X-Spam-Flag")) == ("Junk", ["YES"])
+    assert site.stored(deputy, subject)[0] == "INBOX"
+    assert site.provider.received(outside, subject).spf == "pass"
+
+    # Mail that is not spam gets no mark, whatever its sender has written.
+    subject = send(site, "pat@example.net", f"ann@{firm}", OUTSIDE, b"X-Roost-Filter: finding=score\r\n")
+    folder, found = site.stored(other, subject)
+    assert (folder, found["X-Spam-Flag"], found["X-Roost-Filter"]) == ("INBOX", None, None)
+
+
+def test_a_user_forwards_the_mail_of_a_verified_sender_that_they_allow_without_a_mark(site, firm):
+    supplier = new_domain(site)
+    site.add_user(other := f"{new_subject()}@example.org")
+    site.sh(f"roost user forward ann@{firm} {other}; roost user senders ann@{firm} --allow {supplier}")
+    folder, found = site.stored(other, send(site, f"bills@{supplier}", f"ann@{firm}", **SPAMMY))
+    assert (folder, found["X-Spam-Flag"]) == ("INBOX", None)
 
 
 def test_a_domain_refuses_a_kind_of_attachment_for_itself_alone(site, firm):

@@ -153,16 +153,36 @@ local function judge_incoming(task, action)
   end)
 end
 
+-- A network vouches only for the recipients of its rule. A redirect of spam that it has admitted is therefore marked, and
+-- keeps the facts by which the next recipient's rules can admit it too.
+local function keep_findings(task, facts)
+  if task:has_header('X-Roost-Verified-From') then
+    return
+  end
+  facts.finding, facts.client = verdict.read_field(task)
+  if facts.finding and not task:has_header('X-Spam-Flag') then
+    add_field(task, 'X-Spam-Flag', 'YES')
+  end
+end
+
 -- A redirect is refused for no attachment, because its user may have kept no copy. Nor is a list's post, which has other
 -- subscribers. A local recipient gets these as spam.
 local function judge_own(task)
   local facts, is_suspect = verdict.facts(task), task:cache_get('roost_is_suspect') == true -- see resent.lua
   local is_redirect = roost.way(task) == 'site' and task:has_header('X-Roost-Redirected-By')
-  if roost.way(task) == 'local' or not facts.extensions and not facts.virus then
+  if roost.way(task) == 'local' then
     return accept(task, is_suspect)
   end
   if (is_redirect or roost.way(task) == 'lists') and not facts.virus then
-    add_field(task, 'X-Roost-Filter', verdict.field(facts))
+    if is_redirect then
+      keep_findings(task, facts)
+    end
+    if facts.extensions or facts.finding then
+      add_field(task, 'X-Roost-Filter', verdict.field(facts))
+    end
+    return accept(task, is_suspect)
+  end
+  if not facts.extensions and not facts.virus then
     return accept(task, is_suspect)
   end
   verdict.ask(task, facts, function(answer)

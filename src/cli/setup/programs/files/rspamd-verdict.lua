@@ -69,10 +69,11 @@ end
 -- The body of X-Roost-Filter, from which the backends decide for each recipient.
 function verdict.field(facts)
   local parts, count = {}, 0
-  if facts.incoming and facts.client and not facts.own_author then
+  local has_findings = facts.incoming or facts.finding ~= nil
+  if has_findings and facts.client and not facts.own_author then
     table.insert(parts, 'client=' .. facts.client)
   end
-  if facts.incoming then
+  if has_findings then
     table.insert(parts, 'finding=' .. (facts.finding or 'none'))
   end
   if facts.extensions then
@@ -82,6 +83,13 @@ function verdict.field(facts)
     end))
   end
   return table.concat(parts, '; ')
+end
+
+-- The finding and the client that X-Roost-Filter has from the message's arrival. Each may be nil.
+function verdict.read_field(task)
+  local field = (task:get_header('X-Roost-Filter') or ''):sub(1, USUAL_FACT_BYTES)
+  local finding = field:match('finding=([%l_]+)')
+  return finding ~= 'none' and finding or nil, field:match('client=([%x:.]+)')
 end
 
 local function request_line(name, value)

@@ -1,9 +1,8 @@
-/* cmd_domain.c - `roost domain create`, `set`, `suspend`, `resume`, `list` and `show`. */
+/* cmd_domain.c - `roost domain create`, `set`, `suspend` and `resume`. */
 #include <stdio.h>
 #include <string.h>
 
 #include "account_ending.h"
-#include "address.h"
 #include "cluster.h"
 #include "colleagues.h"
 #include "command.h"
@@ -16,20 +15,9 @@
 #include "registry_remote.h"
 #include "user_name.h"
 
-static_assert(DOMAIN_NO_LIMIT == QUOTA_NONE, "limits are printed like quotas");
-
-static const struct {
-	const char *option, *count_key, *max_key;
-} domain_limit_names[DOMAIN_ITEMS] = {
-	[DOMAIN_USERS] = { "--max-users", "users", "max_users" },
-	[DOMAIN_ALIASES] = { "--max-aliases", "aliases", "max_aliases" },
-};
-
-static const struct {
-	const char *option, *member, *folder;
-} domain_expiry_names[] = {
-	{ "--trash-expire", DOMAIN_TRASH_EXPIRY, "Trash" },
-	{ "--junk-expire", DOMAIN_JUNK_EXPIRY, "Junk" },
+static const char *const domain_limit_options[DOMAIN_ITEMS] = {
+	[DOMAIN_USERS] = "--max-users",
+	[DOMAIN_ALIASES] = "--max-aliases",
 };
 
 struct domain_command {
@@ -37,8 +25,6 @@ struct domain_command {
 	const struct config *config;
 	struct bytes domain;
 	struct buffer server; /* --server, in lower case; empty for none */
-	struct registry_txn *txn;
-	bool has_postmaster;
 };
 
 /* ---- create and set ---- */
@@ -152,8 +138,8 @@ static bool recount_domain(void *arg, struct registry_txn *t, struct fault *why)
 static void edit_domain_limits(const struct domain_command *c, struct registry_txn *t)
 {
 	for (enum domain_item item = 0; item < DOMAIN_ITEMS; item++) {
-		if (args_has(c->args, domain_limit_names[item].option))
-			domain_limit_set(t, c->domain, item, args_number(c->args, domain_limit_names[item].option, 0));
+		if (args_has(c->args, domain_limit_options[item]))
+			domain_limit_set(t, c->domain, item, args_number(c->args, domain_limit_options[item], 0));
 	}
 	if (sets_domain_limit(c->args))
 		domain_limits_recount(t, c->domain);
@@ -206,12 +192,10 @@ static bool check_may_have_expiry(const struct domain_command *c, struct fault *
 
 static void edit_domain_expiry(const struct args *a, json_t *record)
 {
-	for (size_t i = 0; i < sizeof(domain_expiry_names) / sizeof(domain_expiry_names[0]); i++) {
-		const char *option = domain_expiry_names[i].option;
-
-		if (args_has(a, option))
-			domain_expiry_set(record, domain_expiry_names[i].member, args_number(a, option, 0));
-	}
+	if (args_has(a, "--trash-expire"))
+		domain_expiry_set(record, DOMAIN_TRASH_EXPIRY, args_number(a, "--trash-expire", 0));
+	if (args_has(a, "--junk-expire"))
+		domain_expiry_set(record, DOMAIN_JUNK_EXPIRY, args_number(a, "--junk-expire", 0));
 }
 
 static bool edit_settings(struct domain_command *c, struct registry_txn *t, struct fault *why)
@@ -292,177 +276,7 @@ static bool resume_domain(void *arg, struct registry_txn *t, struct fault *why)
 	return change_domain_state(arg, t, DOMAIN_ACTIVE, why);
 }
 
-/* ---- list and show ---- */
-
-static const struct table_column domain_columns[] = {
-	{ "domain", "DOMAIN", -30, false },
-	{ NULL, "USED", 8, false },
-	{ NULL, "QUOTA", 8, false },
-	{ NULL, "USER-QUOTA", 10, false },
-	{ "used_kb", NULL, 0, false },
-	{ "quota_kb", NULL, 0, false },
-	{ "user_quota_kb", NULL, 0, false },
-	{ "server", NULL, 0, false },
-	{ NULL, "SERVER", 0, true },
-	{ "state", NULL, 0, false },
-	{ 0 },
-};
-
-struct domain_facts {
-	uint64_t used_kb, quota_kb, user_quota_kb;
-	const char *server; /* NULL: any */
-};
-
-static struct domain_facts read_facts(struct registry_txn *t, struct bytes domain, const json_t *record)
-{
-	struct domain_facts f = { QUOTA_NONE, QUOTA_NONE, QUOTA_NONE, NULL };
-
-	if (json_object_get(record, "quota_kb") != NULL)
-		domain_quota_figures(t, domain, &f.used_kb, &f.quota_kb);
-	if (json_get_number(record, "user_quota_kb") > 0)
-		f.user_quota_kb = json_get_number(record, "user_quota_kb");
-	if (json_get_text(record, "server")[0] != '\0')
-		f.server = json_get_text(record, "server");
-	return f;
-}
-
-/* The row of a domain that is not active ends with its state. */
-static struct cell last_domain_cell(struct arena *a, const char *server, enum domain_state state)
-{
-	if (state == DOMAIN_ACTIVE)
-		return cell_str(server);
-	return cell_str(arena_printf(a, "%s  (%s)", server != NULL ? server : "-", domain_state_name(state)));
-}
-
-static bool print_domain_row(void *arg, struct bytes domain, const json_t *record)
-{
-	struct domain_command *c = arg;
-	const struct domain_facts f = read_facts(c->txn, domain, record);
-
-	PRINTER_ROW(c->args->out, cell_text(domain), quota_size_cell(c->args->arena, f.used_kb),
-	            quota_size_cell(c->args->arena, f.quota_kb), quota_size_cell(c->args->arena, f.user_quota_kb),
-	            quota_number_cell(f.used_kb), quota_number_cell(f.quota_kb), quota_number_cell(f.user_quota_kb),
-	            cell_str(f.server), last_domain_cell(c->args->arena, f.server, domain_state_of(record)),
-	            cell_str(domain_state_name(domain_state_of(record))));
-	return true;
-}
-
-static bool list_domains(void *arg, struct registry_txn *t, struct fault *why)
-{
-	struct domain_command *c = arg;
-
-	c->txn = t;
-	printer_list(c->args->out, "domains", domain_columns);
-	registry_list(t, DOMAIN_RECORDS, BYTES_NONE, BYTES_NONE, print_domain_row, c);
-	return true;
-}
-
-static void print_size(struct domain_command *c, const char *key, const char *label, uint64_t kb)
-{
-	printer_field(c->args->out, key, quota_number_cell(kb));
-	if (kb != QUOTA_NONE)
-		printer_text(c->args->out, "%s: %.*s\n", label, BYTES_FMT(quota_size_cell(c->args->arena, kb).text));
-}
-
-static void print_domain_restrictions(struct domain_command *c, struct registry_txn *t, enum domain_state state)
-{
-	struct printer *out = c->args->out;
-
-	printer_field(out, "state", cell_str(domain_state_name(state)));
-	if (state != DOMAIN_ACTIVE)
-		printer_text(out, "state: %s\n", domain_state_name(state));
-	for (enum domain_item item = 0; item < DOMAIN_ITEMS; item++) {
-		const struct domain_limit limit = domain_limit_read(t, c->domain, item);
-
-		printer_field(out, domain_limit_names[item].count_key, quota_number_cell(limit.count));
-		printer_field(out, domain_limit_names[item].max_key, quota_number_cell(limit.max));
-		if (limit.max != DOMAIN_NO_LIMIT)
-			printer_text(out, "%s: %llu of %llu\n", domain_limit_names[item].count_key,
-			             (unsigned long long)limit.count, (unsigned long long)limit.max);
-	}
-}
-
-static void print_domain_expiry(struct printer *out, const json_t *record)
-{
-	for (size_t i = 0; i < sizeof(domain_expiry_names) / sizeof(domain_expiry_names[0]); i++) {
-		const char *member = domain_expiry_names[i].member, *folder = domain_expiry_names[i].folder;
-		const uint64_t days = domain_expiry_days(record, member);
-
-		if (days == DOMAIN_EXPIRY_DEFAULT) {
-			printer_field(out, member, cell_str(NULL));
-			printer_text(out, "mail in %s expires: by the site's default\n", folder);
-		} else if (days == DOMAIN_EXPIRY_NEVER) {
-			printer_field(out, member, cell_str("never"));
-			printer_text(out, "mail in %s expires: never\n", folder);
-		} else {
-			printer_field(out, member, quota_number_cell(days));
-			printer_text(out, "mail in %s expires: after %llu day%s\n", folder, (unsigned long long)days,
-			             days == 1 ? "" : "s");
-		}
-	}
-}
-
-static void print_admins(struct domain_command *c, struct registry_txn *t, const json_t *admins)
-{
-	static const struct table_column columns[] = { { "name", NULL, 0, false },
-		                                       { "account", NULL, 0, false },
-		                                       { 0 } };
-
-	printer_list(c->args->out, "admins", columns);
-	for (size_t i = 0; i < json_array_size(admins); i++) {
-		const char *id = json_string_value(json_array_get(admins, i));
-		struct account account;
-
-		if (!domain_listed_admin(t, c->config, c->domain, id, &account))
-			continue;
-		PRINTER_ROW(c->args->out, cell_str(account.name), cell_str(id));
-		printer_text(c->args->out, "administrator: %s\n", account.name);
-	}
-}
-
-static bool show_domain(void *arg, struct registry_txn *t, struct fault *why)
-{
-	struct domain_command *c = arg;
-	const json_t *record = domain_find(t, c->domain);
-	const struct domain_facts f = read_facts(t, c->domain, record);
-
-	if (record == NULL)
-		return fault_set(why, FAULT_CLIENT, "there is no domain %.*s", BYTES_FMT(c->domain));
-	printer_field(c->args->out, "domain", cell_text(c->domain));
-	printer_text(c->args->out, "domain: %.*s\n", BYTES_FMT(c->domain));
-	print_size(c, "quota_kb", "quota", f.quota_kb);
-	print_size(c, "used_kb", "used", f.used_kb);
-	print_size(c, "user_quota_kb", "quota of new users", f.user_quota_kb);
-	printer_field(c->args->out, "server", cell_str(f.server));
-	if (f.server != NULL)
-		printer_text(c->args->out, "server of new users: %s\n", f.server);
-	printer_field(c->args->out, "address_book", cell_bool(json_get_flag(record, COLLEAGUES_ENABLED)));
-	if (json_get_flag(record, COLLEAGUES_ENABLED))
-		printer_text(c->args->out, "address book: its users see each other\n");
-	print_domain_expiry(c->args->out, record);
-	print_domain_restrictions(c, t, domain_state_of(record));
-	print_admins(c, t, json_object_get(record, "admins"));
-	return true;
-}
-
 /* ---- the commands ---- */
-
-static bool find_postmaster(void *arg, struct registry_txn *t, struct fault *why)
-{
-	struct domain_command *c = arg;
-
-	(void)why;
-	c->has_postmaster = address_has_postmaster(t, c->config, c->domain);
-	return true;
-}
-
-static void warn_without_postmaster(struct domain_command *c)
-{
-	struct fault ignored;
-
-	if (registry_remote_once(c->config, find_postmaster, c, &ignored) && !c->has_postmaster)
-		(void)fprintf(stderr, ADDRESS_POSTMASTER_HINT "\n", arena_str(c->args->arena, c->domain));
-}
 
 static void warn_about_appointment(const struct domain_command *c)
 {
@@ -488,17 +302,17 @@ static bool apply_to_domain(struct domain_command *c, registry_update_fn *fn, st
 	       (!sets_limit || registry_remote_once(c->config, recount_domain, c, why));
 }
 
-/* OUTCOME is printed after a change; NULL for a command that only reads. */
+/* OUTCOME is printed after the change. */
 static bool run_on_domain(const struct args *a, registry_update_fn *fn, const char *outcome, struct fault *why)
 {
 	struct domain_command c = { .args = a, .config = a->config };
-	const bool ok = (a->count == 0 || domain_operand(a->operands[0], a->arena, &c.domain, why)) &&
-	                choose_server(&c, why) && apply_to_domain(&c, fn, why);
+	const bool ok = domain_operand(a->operands[0], a->arena, &c.domain, why) && choose_server(&c, why) &&
+	                apply_to_domain(&c, fn, why);
 
-	if (ok && outcome != NULL)
+	if (ok)
 		domain_print_outcome(a->out, c.domain, outcome);
-	if (ok && (fn == create_domain || fn == show_domain))
-		warn_without_postmaster(&c);
+	if (ok && fn == create_domain)
+		domain_warn_without_postmaster(a, c.domain);
 	if (ok && fn == set_domain && args_has(a, "--add-admin"))
 		warn_about_appointment(&c);
 	buffer_fini(&c.server);
@@ -525,22 +339,18 @@ static bool run_domain_resume(const struct args *a, struct fault *why)
 	return run_on_domain(a, resume_domain, "resumed", why);
 }
 
-static bool run_domain_list(const struct args *a, struct fault *why)
-{
-	return run_on_domain(a, list_domains, NULL, why);
-}
-
-static bool run_domain_show(const struct args *a, struct fault *why)
-{
-	return run_on_domain(a, show_domain, NULL, why);
-}
-
 static bool check_domain_set(const struct args *a, struct fault *why)
 {
-	return args_has(a, "--quota") || args_has(a, "--user-quota") || args_has(a, "--server") ||
-	       args_has(a, "--add-admin") || args_has(a, "--remove-admin") || args_has(a, "--max-users") ||
-	       args_has(a, "--max-aliases") || sets_address_book(a) || args_has(a, "--trash-expire") ||
-	       args_has(a, "--junk-expire") || fault_set(why, FAULT_CLIENT, "give at least one setting");
+	static const char *const settings[] = { "--quota",        "--user-quota",   "--server",
+		                                "--add-admin",    "--remove-admin", "--max-users",
+		                                "--max-aliases",  "--address-book", "--no-address-book",
+		                                "--trash-expire", "--junk-expire" };
+
+	for (size_t i = 0; i < sizeof(settings) / sizeof(settings[0]); i++) {
+		if (args_has(a, settings[i]))
+			return true;
+	}
+	return fault_set(why, FAULT_CLIENT, "give at least one setting");
 }
 
 /* clang-format off */
@@ -629,28 +439,5 @@ const struct cli_command roost_domain_resume = {
 	.config = INSTALLED_ADMIN,
 	.effect = COMMAND_CHANGES,
 	.run = run_domain_resume,
-};
-
-const struct cli_command roost_domain_list = {
-	.name = "domain list",
-	.summary = "List the domains",
-	.description = "Lists all domains with their quotas and defaults. Usage is known for domains that have a quota.",
-	.example = "roost domain list",
-	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
-	.config = INSTALLED_ADMIN,
-	.effect = COMMAND_SHOWS,
-	.run = run_domain_list,
-};
-
-const struct cli_command roost_domain_show = {
-	.name = "domain show",
-	.summary = "Show a domain's settings",
-	.operands = "DOMAIN",
-	.description = "Shows the state, limits, defaults and administrators of DOMAIN.",
-	.example = "roost domain show example.com",
-	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
-	.config = INSTALLED_ADMIN,
-	.effect = COMMAND_SHOWS,
-	.run = run_domain_show,
 };
 /* clang-format on */

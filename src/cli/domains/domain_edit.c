@@ -1,6 +1,9 @@
 /* domain_edit.c - checks and changes that several commands make. */
 #include "domain_edit.h"
 
+#include <stdio.h>
+
+#include "address.h"
 #include "admin_role.h"
 #include "daemon_features.h"
 #include "dkim_keys.h"
@@ -124,4 +127,27 @@ void domain_edit_create(struct registry_txn *t, struct bytes domain)
 	domain_ensure(t, domain);
 	dkim_keys_remove(t, domain);
 	registry_remove(t, DOMAIN_LIMIT_RECORDS, domain);
+}
+
+struct postmaster_search {
+	const struct config *config;
+	struct bytes domain;
+	bool is_found;
+};
+
+static bool find_postmaster(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct postmaster_search *search = arg;
+
+	search->is_found = address_has_postmaster(t, search->config, search->domain);
+	return true;
+}
+
+void domain_warn_without_postmaster(const struct args *a, struct bytes domain)
+{
+	struct postmaster_search search = { .config = a->config, .domain = domain };
+	struct fault ignored;
+
+	if (registry_remote_once(a->config, find_postmaster, &search, &ignored) && !search.is_found)
+		(void)fprintf(stderr, ADDRESS_POSTMASTER_HINT "\n", arena_str(a->arena, domain));
 }

@@ -3,6 +3,7 @@
 #define ROOST_CLI_DOMAINS_DOMAIN_EDIT_H
 
 #include "arena.h"
+#include "args.h"
 #include "domain_usage.h"
 #include "printer.h"
 
@@ -30,6 +31,8 @@ void domain_quota_figures(struct registry_txn *t, struct bytes domain, uint64_t 
 bool domain_check_no_appointee(struct registry_txn *t, struct bytes domain, struct fault *why);
 /* Print the result of a change, such as "created". */
 void domain_print_outcome(struct printer *out, struct bytes domain, const char *outcome);
+/* Print a hint to standard error if DOMAIN has no postmaster. It opens its own connection. */
+void domain_warn_without_postmaster(const struct args *a, struct bytes domain);
 /* Stop counting the mail of SERVER, which is lost. It opens its own connection. False with WHY. */
 bool domains_forget_server(const struct config *config, struct bytes server, struct fault *why);
 

@@ -3,6 +3,7 @@ layer_sources += files(
   'cmd_dns.c',
   'cmd_domain.c',
   'cmd_domain_delete.c',
+  'cmd_domain_show.c',
   'cmd_quota.c',
   'dkim_material.c',
   'dns_check.c',

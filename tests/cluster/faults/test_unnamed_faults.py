@@ -1,6 +1,5 @@
 """A minute after a fault without a name, the clients are served or the status is critical. If only one member has the fault, they are served."""
 import functools
-import pathlib
 import signal
 import time
 
@@ -11,6 +10,8 @@ from causes import upload_script
 from promise_clients import Temporary
 from promise_cluster import until_empty
 from promise_story import concurrently
+from roost import wait_for
+from threads import threads as threads_named
 from unnamed_faults import DEADLINE_S, PAUSE_S, PROCESSES, USERS, endure, endure_each, files, links, site, terms, threads, visit_all, working
 
 pytestmark = pytest.mark.skipif(not schedule.IS_ACTIVE, reason="only the scheduler injects these faults")
@@ -22,17 +23,18 @@ def test_a_member_that_receives_nothing_leaves_the_server_to_its_partner(member)
         assert endure(f"mute,*,backend:{member}", True, *parts) == "served"
 
 
-def count_pool_threads(member):
-    return sum(name.read_text() == "user-pool\n" for name in pathlib.Path(f"/proc/{member.process.pid}/task").glob("*/comm"))
-
-
 def warm_pool(cluster, master):
     """Scripts are compiled there, by threads of low priority. A thread that starts during a fault runs until its first system call,
     which may be in the middle of waking a loop. So the pool gets a thread for each user first."""
     [member] = [member for member in cluster.members if member.name == master]
+    uploads = [functools.partial(upload_script, cluster.frontends[0], user) for user in USERS]
+
+    def is_full():
+        concurrently(uploads)
+        return len(list(threads_named(member.process.pid, "user-pool"))) >= len(USERS)
+
     with schedule.faults(f"freeze,backend:{master}/user-pool,500,1"):
-        while count_pool_threads(member) < len(USERS):
-            concurrently([functools.partial(upload_script, cluster.frontends[0], user) for user in USERS])
+        wait_for(is_full, "the pool has a thread for each user")
     upload_script(cluster.frontends[0], USERS[-1])
 
 

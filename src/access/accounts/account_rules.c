@@ -94,7 +94,7 @@ static bool is_plain_text(const char *text, struct bytes allowed)
 		rest = bytes_from(rest, bytes_starts(rest, BYTES_LIT("\r\n")));
 		length = utf8_valid(rest);
 		c = length > 0 ? utf8_value(rest, length) : 0;
-		if ((c < ' ' || (c >= 0x7f && c < 0xa0)) && bytes_find(allowed, (uint8_t)c) == allowed.n)
+		if (utf8_is_control(c) && bytes_find(allowed, (uint8_t)c) == allowed.n)
 			return false;
 		rest = bytes_from(rest, length);
 	}

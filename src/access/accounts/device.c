@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "device_network.h"
+#include "ip_address.h"
 #include "user_name.h"
 
 static_assert(MAX_DEVICES_PER_DOMAIN + 2 <= REGISTRY_MAX_KEYS, "one update removes a domain's devices and counts");
@@ -155,7 +155,7 @@ bool device_has_client(const struct device *d, struct bytes client)
 	size_t i;
 
 	json_array_foreach (json_object_get(d->record, "networks"), i, network) {
-		if (device_network_has(bytes_of(json_string_value(network)), client))
+		if (ip_network_text_has(bytes_of(json_string_value(network)), client))
 			return true;
 	}
 	return false;

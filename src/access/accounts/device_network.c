@@ -76,13 +76,3 @@ bool device_network_spell(struct bytes text, struct buffer *to, struct fault *wh
 		buffer_addf(to, "/%u", n.bits);
 	return true;
 }
-
-bool device_network_has(struct bytes network, struct bytes client)
-{
-	struct ip_address address;
-	struct ip_network n;
-
-	if (!ip_network_parse(network, &n) || !ip_address_parse(client, &address))
-		return false;
-	return ip_network_has(&n, &address);
-}

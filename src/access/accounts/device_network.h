@@ -12,7 +12,5 @@
 /* Append the one spelling in which TEXT, an address or a network, is stored. False with WHY: it is malformed, too wide,
  * or not a range in which a device can be recognized. */
 bool device_network_spell(struct bytes text, struct buffer *to, struct fault *why);
-/* Whether the IP address CLIENT is in NETWORK. It is false if either is malformed. */
-bool device_network_has(struct bytes network, struct bytes client);
 
 #endif

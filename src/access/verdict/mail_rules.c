@@ -94,7 +94,7 @@ bool mail_rules_check_footer(struct bytes text, struct fault *why)
 	for (; text.n > 0; text = bytes_from(text, utf8_length(text))) {
 		const uint32_t c = utf8_value(text, utf8_length(text));
 
-		if ((c < ' ' && c != '\n') || (c >= 0x7f && c < 0xa0))
+		if (utf8_is_control(c) && c != '\n')
 			return fault_set(why, FAULT_CLIENT, "a footer cannot have tabs or other control characters");
 	}
 	return true;

@@ -73,17 +73,15 @@ static void find_block(const struct rule_source *s, struct source_result *r)
 static struct bytes find_vouching_network(const struct rule_source *s, const json_t *networks)
 {
 	const struct message_facts *facts = s->judge->facts;
-	struct ip_network network;
-	struct ip_address client;
 
-	if (json_array_size(networks) == 0 || !ip_address_parse(facts->client, &client))
+	if (json_array_size(networks) == 0)
 		return BYTES_NONE;
 	if (mail_rules_is_own_domain(s->txn, s->judge->config, sender_entry_domain(facts->author)))
 		return BYTES_NONE;
 	for (size_t i = 0; i < json_array_size(networks); i++) {
 		const struct bytes text = bytes_of(json_string_value(json_array_get(networks, i)));
 
-		if (ip_network_parse(text, &network) && ip_network_has(&network, &client))
+		if (ip_network_text_has(text, facts->client))
 			return arena_copy(s->judge->arena, text);
 	}
 	return BYTES_NONE;

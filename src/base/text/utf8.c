@@ -45,6 +45,16 @@ uint32_t utf8_value(struct bytes text, size_t n)
 	return v;
 }
 
+bool utf8_is_control(uint32_t c)
+{
+	return c < ' ' || (c >= 0x7f && c < 0xa0);
+}
+
+bool utf8_disturbs_line(uint32_t c)
+{
+	return utf8_is_control(c) || (c >= 0x2028 && c <= 0x202e) || (c >= 0x2066 && c <= 0x2069);
+}
+
 void utf8_add_latin1(struct buffer *to, uint8_t c)
 {
 	if (c < 0x80) {

@@ -16,6 +16,10 @@ bool utf8_is_printable(struct bytes text);
 size_t utf8_length(struct bytes text);
 /* The number of the character in the N bytes at the start of TEXT. */
 uint32_t utf8_value(struct bytes text, size_t n);
+/* Whether the character C is a control character of ASCII or Latin-1. */
+bool utf8_is_control(uint32_t c);
+/* The same, or C breaks a line or changes the direction of the text after it. */
+bool utf8_disturbs_line(uint32_t c);
 /* Append one byte of Latin-1. */
 void utf8_add_latin1(struct buffer *to, uint8_t c);
 

@@ -5,14 +5,14 @@
 #include "app_password.h"
 #include "command.h"
 #include "confirmation.h"
-#include "daemon_features.h"
 #include "device_network.h"
 #include "device_view.h"
 #include "domain_edit.h"
-#include "mupdate_client.h"
+#include "naming.h"
 #include "password_hash.h"
 #include "password_prompt.h"
 #include "registry_remote.h"
+#include "rule_rows.h"
 #include "sending.h"
 
 #define DEVICE_DEFAULT_LIMIT UINT64_MAX
@@ -122,7 +122,6 @@ static bool choose_device_password(struct device_command *c, struct fault *why)
 
 static bool prepare_device_change(struct device_command *c, struct fault *why)
 {
-	const char *what = "a device can be admitted";
 	const struct args *a = c->args;
 
 	if (!read_device_networks(a, "--network", c->added_networks, why))
@@ -133,9 +132,7 @@ static bool prepare_device_change(struct device_command *c, struct fault *why)
 		return true;
 	if (!domain_check_virtual(a->config, "a device", why))
 		return false;
-	if (!daemon_features_check(a->config, NAMING_KNOWS_DEVICES, what, why))
-		return false;
-	if (!daemon_features_check_directory(a->config, MUPDATE_LEVEL_RULES, what, why))
+	if (!rule_check_feature(a->config, NAMING_KNOWS_DEVICES, "a device can be admitted", why))
 		return false;
 	return choose_device_password(c, why);
 }

@@ -11,13 +11,16 @@
 #include "mupdate_client.h"
 #include "registry_remote.h"
 
-bool rule_check_daemons(const struct config *config, struct fault *why)
+bool rule_check_feature(const struct config *config, const char *feature, const char *what, struct fault *why)
 {
-	const char *what = "the site or a domain can have rules";
-
-	if (!daemon_features_check(config, NAMING_KNOWS_MAIL_RULES, what, why))
+	if (!daemon_features_check(config, feature, what, why))
 		return false;
 	return daemon_features_check_directory(config, MUPDATE_LEVEL_RULES, what, why);
+}
+
+bool rule_check_daemons(const struct config *config, struct fault *why)
+{
+	return rule_check_feature(config, NAMING_KNOWS_MAIL_RULES, "the site or a domain can have rules", why);
 }
 
 bool rule_scope_find_domain(const struct args *a, struct registry_txn *t, const char *domain,

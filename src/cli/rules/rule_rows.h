@@ -26,7 +26,9 @@ bool rule_scope_find(const struct args *a, struct registry_txn *t, struct rule_s
 /* The same for a DOMAIN that is not in the options. */
 bool rule_scope_find_domain(const struct args *a, struct registry_txn *t, const char *domain,
                             struct rule_scope *scope_r, struct fault *why);
-/* False with WHY: a daemon is too old for the rules of the site and of domains. */
+/* daemon_features_check() for a FEATURE whose records are rules, which the directory must also know. */
+bool rule_check_feature(const struct config *config, const char *feature, const char *what, struct fault *why);
+/* The same for the rules of the site and of domains. */
 bool rule_check_daemons(const struct config *config, struct fault *why);
 
 struct rule_row {

@@ -74,21 +74,13 @@ static const char *sentence_of(const struct trace_line *l)
 	return story_sentences[l->kind];
 }
 
-/* Control characters, and those that break a line or reverse the direction of the text after them. */
-static bool is_hidden_character(uint32_t c)
-{
-	if (c < ' ' || (c >= 0x7f && c < 0xa0))
-		return true;
-	return (c >= 0x2028 && c <= 0x202e) || (c >= 0x2066 && c <= 0x2069);
-}
-
 static void add_shown(struct buffer *to, struct bytes value)
 {
 	for (struct bytes rest = bytes_sub(value, 0, SHOWN_MAX); rest.n > 0;) {
 		size_t n = utf8_valid(rest);
 		const uint32_t c = n > 0 ? utf8_value(rest, n) : 0;
 
-		if (is_hidden_character(c)) {
+		if (utf8_disturbs_line(c)) {
 			buffer_addf(to, "\\x%02x", rest.p[0]);
 			n = 1;
 		} else {

@@ -68,6 +68,16 @@ bool ip_network_has(const struct ip_network *n, const struct ip_address *a)
 	       (rest == 0 || ((n->base.bytes[full] ^ a->bytes[full]) >> (8 - rest)) == 0);
 }
 
+bool ip_network_text_has(struct bytes network, struct bytes address)
+{
+	struct ip_address a;
+	struct ip_network n;
+
+	if (!ip_network_parse(network, &n) || !ip_address_parse(address, &a))
+		return false;
+	return ip_network_has(&n, &a);
+}
+
 static bool is_in_network(const struct ip_address *a, const char *network)
 {
 	struct ip_network n;

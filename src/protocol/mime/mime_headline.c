@@ -11,11 +11,6 @@
 #define MAX_NAME_CHARS 80      /* so that a long name does not hide the address */
 #define END_OF_YEAR_9999 253402300799
 
-static bool is_unsafe_character(uint32_t c)
-{
-	return c < ' ' || (c >= 0x7f && c < 0xa0) || (c >= 0x2028 && c <= 0x202e) || (c >= 0x2066 && c <= 0x2069);
-}
-
 /* Unsafe characters and invalid bytes become spaces. */
 static struct bytes plain_line(struct bytes text, size_t max_chars, struct arena *a)
 {
@@ -26,7 +21,7 @@ static struct bytes plain_line(struct bytes text, size_t max_chars, struct arena
 		const size_t n = utf8_valid(text);
 
 		buffer_add(&line,
-		           n == 0 || is_unsafe_character(utf8_value(text, n)) ? BYTES_LIT(" ") : bytes_sub(text, 0, n));
+		           n == 0 || utf8_disturbs_line(utf8_value(text, n)) ? BYTES_LIT(" ") : bytes_sub(text, 0, n));
 		text = bytes_from(text, n > 0 ? n : 1);
 	}
 	mime_squeeze(&line, 0);

@@ -30,7 +30,7 @@ function decisionsOf(events) {
 	return [...decisions.values()].sort((a, b) => b.time.localeCompare(a.time));
 }
 
-// The choices of whom a rule is for. Each value is the JSON of its members in the request.
+// The choices for a rule's scope. Each value is the JSON of its members in the request.
 function scopeField({ user, to }, needsNetwork) {
 	const domain = domainOf(user) ?? domainOf(to);
 	const choices = [

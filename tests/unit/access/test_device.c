@@ -9,6 +9,7 @@
 
 #include "device.h"
 #include "device_network.h"
+#include "ip_address.h"
 
 #define LETTERS_16 "abcdefghijklmnop"
 #define LETTERS_64 LETTERS_16 LETTERS_16 LETTERS_16 LETTERS_16
@@ -163,7 +164,7 @@ static void a_client_is_matched_in_any_spelling(void **state)
 	};
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-		if (device_network_has(bytes_of(rows[i].network), bytes_of(rows[i].client)) != rows[i].want)
+		if (ip_network_text_has(bytes_of(rows[i].network), bytes_of(rows[i].client)) != rows[i].want)
 			fail_msg("%s in %s", rows[i].client, rows[i].network);
 	}
 }

@@ -116,9 +116,13 @@ static bool start_site_program(struct setup *s, const struct setup_folder *f, co
 
 	if (p->start != NULL)
 		return p->start(s, f, why);
-	if ((p->prepare != NULL && !p->prepare(s, p, why)) ||
-	    !setup_unit_refresh(s, setup_unit_is_marked(s, unit) ? "restart" : "start", unit, why) ||
-	    !await_program(s, p, why) || !setup_unit_unmark(s, unit, why))
+	if (p->prepare != NULL && !p->prepare(s, p, why))
+		return false;
+	if (!setup_unit_refresh(s, setup_unit_is_marked(s, unit) ? "restart" : "start", unit, why))
+		return false;
+	if (!await_program(s, p, why))
+		return false;
+	if (!setup_unit_unmark(s, unit, why))
 		return false;
 	setup_unit_print_state(s, unit);
 	return true;

@@ -264,7 +264,7 @@ end
 
 -- A list manager has a port of its own, where Postfix checks its login and its envelope sender (mailing-lists.md).
 -- Mail that keeps its author, such as that for a list's owner, was judged when it arrived. If it was spam, it stays
--- marked, and loses an author for whom SPF would now vouch.
+-- marked, and loses an author that SPF would now confirm.
 local function sign_list_mail(task)
   local sender = (task:get_from { 'smtp', 'orig' } or { { addr = '' } })[1].addr
   local domain = domain_of(sender):lower()

@@ -92,7 +92,7 @@ def test_a_users_forwarding_gains_an_admitted_sender_nothing_at_another_domain(s
 
 
 def test_a_user_forwards_the_mail_of_a_verified_sender_that_they_allow_without_a_mark(site, firm):
-    supplier = new_domain(site)
+    supplier = new_domain(site, spf=f"v=spf1 ip4:{STRANGER} -all")
     site.add_user(other := f"{new_subject()}@example.org")
     site.sh(f"roost user forward ann@{firm} {other}; roost user senders ann@{firm} --allow {supplier}")
     folder, found = site.stored(other, send(site, f"bills@{supplier}", f"ann@{firm}", **SPAMMY))
@@ -118,6 +118,16 @@ def test_a_domain_refuses_a_kind_of_attachment_for_itself_alone(site, firm):
     subject, text = attached.mail("pat@example.net", forwarder, drawing)
     site.provider.send("pat@example.net", forwarder, text)
     assert site.stored(ann, subject)[0] == "Junk"
+
+
+def test_the_rules_of_a_late_recipient_count(site, firm):
+    crowd, outside = [f"ann+{n}@{firm}" for n in range(55)], f"{new_subject()}@example.net"
+    site.sh(f"roost rule refuse .dwg --domain {firm}; roost alias add out@{firm} ann@{firm} lost-{outside}")
+    site.sh(f"roost alias add {(other := new_subject() + '@example.org')} {outside}")
+    subject, text = attached.mail("pat@example.net", "fred@example.org", attached.part(name="plan.dwg"))
+    site.provider.send("pat@example.net", [*crowd, f"out@{firm}", "fred@example.org", other], text)
+    assert site.stored("fred", subject)[0] == "INBOX" and site.provider.received(outside, subject).spf == "pass"
+    assert f"lost-{outside}" not in site.sh(f"roost trace {subject}@example.net")
 
 
 def test_the_last_known_rules_hold_without_the_directory(site, firm):

@@ -97,19 +97,41 @@ local function request_line(name, value)
   return name .. ' ' .. text .. '\n'
 end
 
+-- A request may lack room for all recipients. The first one of each domain stands for that domain's rules, and only
+-- the filter can stop an alias's forwarding, so these come first. The backends judge the other mailboxes in any case.
+local function recipients_by_importance(task)
+  local forwarders, has_domain = task:cache_get('roost_forwarders') or {}, {}
+  local first, forwarding, others = {}, {}, {}
+  for _, recipient in ipairs(task:get_recipients { 'smtp', 'orig' } or {}) do
+    local address, domain = recipient.addr or '', (recipient.domain or ''):lower()
+    if not has_domain[domain] then
+      table.insert(first, address)
+    else
+      table.insert(forwarders[address] and forwarding or others, address)
+    end
+    has_domain[domain] = true
+  end
+  for _, group in ipairs { forwarding, others } do
+    for _, address in ipairs(group) do
+      table.insert(first, address)
+    end
+  end
+  return first
+end
+
 -- Returns the request, and the recipients that it names.
 local function write_request(task, facts)
   local request, named = '', {}
   for name, value in pairs(facts) do
     request = request .. (value and request_line(name, value) or '')
   end
-  for _, recipient in ipairs(task:get_recipients { 'smtp', 'orig' } or {}) do
-    local line = request_line('to', recipient.addr or '')
+  for _, address in ipairs(recipients_by_importance(task)) do
+    local line = request_line('to', address)
     if #named == MAX_RECIPIENTS or #request + #line > MAX_REQUEST_BYTES then
       return request .. request_line('more', true), named
     end
     request = request .. line
-    table.insert(named, recipient.addr or '')
+    table.insert(named, address)
   end
   return request, named
 end

@@ -8,13 +8,14 @@ import attached
 import clamav
 import internet
 from devices import by_login, by_network
-from internet import OUTSIDE, STRANGER
+from internet import OUTSIDE, STRANGER, message, new_subject
 from site_settings import join, reinstall
 from strangers import SPAMMY, new_domain, refusal, send
 
 pytestmark = pytest.mark.skipif(bool(internet.obstacle()), reason=str(internet.obstacle()))
 NAMES = "first", "second", "third"
 FRED, ANN, LEAVER = "fred@example.org", "ann@firm.org", "lee@example.org"
+FOOTER = "Registered in Bonn."
 
 
 @pytest.fixture(scope="module")
@@ -57,6 +58,11 @@ def assert_rules_hold(site, name):
         device.assert_sends("fred", name=mx)
         assert "is not one of your addresses" in device.refusal("pat@example.net", name=mx, From=FRED)
 
+    with site.submission(ANN, name=mx) as smtp:
+        smtp.sendmail(ANN, "pat@example.net", message(ANN, "pat@example.net", subject := new_subject()))
+    mail = site.provider.received("pat@example.net", subject)
+    assert FOOTER.encode() in mail.text and mail.signers == ["firm.org"]
+
     subject = send(site, "pat@example.net", "lee-shop@example.org", OUTSIDE, mx=mx)
     assert site.stored(ANN, subject, mx)[0] == "INBOX", "the delimiter and the leaver's forwarding apply"
 
@@ -72,7 +78,7 @@ def test_the_rules_are_set_at_one_host(site):
     site.supplier = new_domain(site, spf=None)
     site.sh(f"""roost rule block ads@example.net --site; roost rule allow ads@example.net --user fred
                 roost rule allow {site.supplier} --domain firm.org --network {STRANGER}; roost rule refuse .dwg --domain firm.org
-                roost user leave {LEAVER} --forward {ANN}""")
+                roost user leave {LEAVER} --forward {ANN}; roost rule footer firm.org --text '{FOOTER}'""")
     site.devices = by_network(site, "scanner@example.org"), by_login(site, "shop@example.org")
     listed = {host.sh("roost rule list; roost rule device-list") for host in site.hosts}
     assert len(listed) == 1 and "executables" in listed.pop()

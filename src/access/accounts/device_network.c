@@ -1,4 +1,4 @@
-/* device_network.c - checks, spells and matches the networks of devices. */
+/* device_network.c - checks and spells the networks of devices. */
 #include "device_network.h"
 
 #include <arpa/inet.h>

@@ -31,7 +31,7 @@ uint64_t mail_rules_sender_count(struct registry_txn *t, struct bytes scope);
 /* The footer of the normalized DOMAIN, which belongs to T. Empty: it has none. */
 struct bytes mail_rules_footer(struct registry_txn *t, struct bytes domain);
 
-/* Whether DOMAIN is one of the site's, or lies below one. No network can vouch for an author there. */
+/* Whether DOMAIN is one of the site's, or is below one. No network can vouch for an author there. */
 bool mail_rules_is_own_domain(struct registry_txn *t, const struct config *config, struct bytes domain);
 /* False with WHY: TEXT is no network, or must not vouch for a sender. */
 bool mail_rules_check_network(struct bytes text, struct fault *why);

@@ -13,6 +13,7 @@
 
 #include "clock.h"
 #include "confirmation_line.h"
+#include "directory_link.h"
 #include "frontend_host.h"
 #include "net_probe.h"
 #include "test_points.h"

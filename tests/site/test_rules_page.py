@@ -98,7 +98,7 @@ def test_administrators_edit_a_footer(m, driver):
 
     page = console(m, driver, "admin", ADMIN)
     page.click("Rules")
-    page.fill({"Footer of the domain": "firm.example"})
+    page.fill({"Name of the domain": "firm.example"})
     page.click("Show footer")
     page.wait_text("pre", "Register 12")
     page.look("console-footer")

@@ -159,7 +159,7 @@ function footerView(domain) {
 function footerCard(caller) {
 	const view = h("div", caller.domain && footerView(caller.domain));
 	const choice = !caller.domain && form({
-		fields: field("Footer of the domain", "domain", { required: true }),
+		fields: field("Name of the domain", "domain", { required: true, placeholder: "example.org" }),
 		action: "Show footer",
 		kind: "",
 		submit: ({ domain }) => replace(view, footerView(domain)),

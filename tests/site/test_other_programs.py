@@ -153,7 +153,7 @@ def test_a_host_without_mailman_defers_only_the_lists(site, mailman):
 def test_a_phone_synchronizes_through_sogo(site):
     site.sh(*blocks("activesync.md", "Install SOGo"))
     site.sh(*blocks("activesync.md", "Connect nginx"))
-    site.sh("roost setup")
+    site.sh("roost setup; roost config set maxmessagesize 40000000")
     site.add_user(user := new_subject())
     site.sh(f"roost folder create --user {user} Projects")
     address = f"{user}@example.org"

@@ -130,6 +130,17 @@ def test_the_rules_of_a_late_recipient_count(site, firm):
     assert f"lost-{outside}" not in site.sh(f"roost trace {subject}@example.net")
 
 
+@pytest.mark.known_fault("Mail with a high score bounces although a user allows its sender, if 50 recipients of their domain precede them.")
+def test_the_allowed_sender_of_a_late_user_counts(site, firm):
+    author = "bills@" + new_domain(site, spf=f"v=spf1 ip4:{STRANGER} -all")
+    site.add_user(late := f"bob@{firm}")
+    site.sh(f"roost user senders {late} --allow {author}")
+    with site.smtp(source=STRANGER, helo="stranger.example.com") as smtp:
+        text = message(author, late, subject := new_subject(), **SPAMMY)
+        assert attached.reply(smtp, author, [*(f"ann+{n}@{firm}" for n in range(55)), late], text) == "250"
+    assert site.stored(late, subject)[0] == "INBOX"
+
+
 def test_the_last_known_rules_hold_without_the_directory(site, firm):
     ann = f"ann@{firm}"
     site.sh(f"roost rule block example.net --domain {firm}")

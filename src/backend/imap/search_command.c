@@ -2,6 +2,8 @@
  * number minus one. */
 #include "search_command.h"
 
+#include <stdlib.h>
+
 #include "answer.h"
 #include "inprogress.h"
 #include "limit.h"
@@ -56,6 +58,25 @@ static bool begin_query(struct session *s, struct command *cmd, struct search_co
 	return true;
 }
 
+/* Let a SEARCH stop early if it returns only its first or last hits. */
+static void limit_hits(const struct imap_command *c, struct query_spec *spec)
+{
+	if (c->verb != IMAP_SEARCH)
+		return;
+	if (c->return_options == SEARCH_RETURN_MIN)
+		spec->enough_hits = 1;
+	if (c->has_modseq)
+		return;
+	if (c->return_options == SEARCH_RETURN_MAX) {
+		spec->enough_hits = 1;
+		spec->needs_last = true;
+	}
+	if (c->return_options == SEARCH_RETURN_PARTIAL) {
+		spec->needs_last = c->partial_to < 0;
+		spec->enough_hits = (size_t)llabs(c->partial_to);
+	}
+}
+
 bool search_command_begin(struct session *s, struct command *cmd, struct search_command *sc, enum query_mode mode)
 {
 	struct query_spec spec = { .mailboxes = &sc->mailbox,
@@ -70,6 +91,7 @@ bool search_command_begin(struct session *s, struct command *cmd, struct search_
 		(void)answer_bad(cmd, IMAP_NEEDS_CHARSET);
 		return false;
 	}
+	limit_hits(&cmd->c, &spec);
 	sc->mailbox = (struct query_mailbox){ s->selected->id, s->selected->rights };
 	if (!begin_query(s, cmd, sc, &spec))
 		return false;

@@ -9,6 +9,7 @@
 #include "clock.h"
 #include "loop_slice.h"
 #include "mail_user.h"
+#include "matcher_private.h"
 
 static bool has_order(const struct query *q)
 {
@@ -31,7 +32,7 @@ static enum query_state scan_stage(struct query *q, uint64_t until_ns, struct fa
 		if (q->part_count > 0 && q->parts[q->part_count - 1].hit_count == 0)
 			query_drop_part(q);
 	}
-	if (q->mailboxes_done == q->spec.mailbox_count || (q->spec.mode == QUERY_FIRST && q->result.count > 0))
+	if (q->mailboxes_done == q->spec.mailbox_count || query_has_enough(q))
 		q->stage = has_order(q) ? STAGE_FILL : STAGE_DONE;
 	return QUERY_DONE;
 }
@@ -88,6 +89,10 @@ struct query *query_new(struct mail_user *user, const struct query_spec *spec, s
 		return NULL;
 	q = must_alloc(sizeof(*q));
 	*q = (struct query){ .user = user, .spec = *spec, .matcher = matcher, .now = clock_wall_s() };
+	if (spec->needs_last && matcher->is_fuzzy) {
+		q->spec.needs_last = false;
+		q->spec.enough_hits = 0;
+	}
 	q->prefetcher =
 		(struct prefetcher){ .client = user->client, .done = spec->filter.wake, .arg = spec->filter.arg };
 	return q;

@@ -46,7 +46,6 @@ typedef enum store_result query_scope_fn(void *arg, size_t index, struct store_v
 
 enum query_mode {
 	QUERY_LIST,    /* the hits are ordered by CRITERIA, then by the order of the mailboxes, then by UID */
-	QUERY_FIRST,   /* stop at the first hit */
 	QUERY_THREADS, /* arrange the hits in threads by ALGORITHM */
 	QUERY_EACH,    /* return each mailbox's hits separately, so that only one mailbox is in memory at a time */
 };
@@ -62,6 +61,10 @@ struct query_spec {
 	size_t criterion_count;
 	enum thread_algorithm algorithm; /* QUERY_THREADS only */
 	bool ignores_expunged;           /* the result need not count them, which is faster for a partial scope */
+	/* QUERY_LIST without criteria: the search may stop when it has so many first hits. 0: all are needed. */
+	size_t enough_hits;
+	/* The last hits are needed instead. Only for one mailbox; the result's modseqs then mean nothing. */
+	bool needs_last;
 };
 
 enum query_state {

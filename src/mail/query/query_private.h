@@ -63,8 +63,10 @@ struct query {
 	struct query_part *parts; /* owned; the mailboxes with hits, and the one that is being scanned */
 	size_t part_count, part_cap;
 	size_t mailboxes_done;
-	bool is_scanning;          /* the last part */
-	size_t scan_at;            /* its next position */
+	bool is_scanning;              /* the last part */
+	size_t scan_at;                /* its next position */
+	size_t window_from, window_to; /* the positions that are being scanned: all, unless spec.needs_last */
+	size_t window_first_hit;
 	struct message_pass pass;  /* over its scope */
 	uint64_t scanned, to_scan; /* messages of all parts */
 	size_t parts_filled;
@@ -83,6 +85,11 @@ struct query {
 static inline const struct query_part *query_part_of(const struct query *q, size_t hit)
 {
 	return &q->parts[q->part_of == NULL ? 0 : q->part_of[hit]];
+}
+
+static inline bool query_has_enough(const struct query *q)
+{
+	return q->spec.enough_hits > 0 && q->result.count >= q->spec.enough_hits;
 }
 
 /* The functions below work until about UNTIL_NS, and return QUERY_DONE when their task is complete. */

@@ -1,5 +1,5 @@
 /* query_scan.c - searches one mailbox. The scope's UIDs and the index's messages are both in ascending order, so one
- * cursor walks them side by side. */
+ * cursor walks them side by side. A search for the last hits walks growing windows, from the last to the first. */
 #include "query_private.h"
 
 #include <stdlib.h>
@@ -51,6 +51,48 @@ static enum store_result list_all(const struct mail_user *u, struct query_part *
 	return STORE_OK;
 }
 
+/* Begin the scan of the positions before TO. */
+static void open_window(struct query *q, const struct query_part *p, size_t to)
+{
+	size_t size = to - p->scope.from;
+
+	if (q->spec.needs_last) {
+		const size_t wanted = q->spec.enough_hits - q->result.count + (p->scope.to - to) / 2;
+
+		size = wanted < size ? wanted : size;
+	}
+	q->scan_at = q->window_from = to - size;
+	q->window_to = to;
+	q->window_first_hit = q->result.count;
+	q->pass = (struct message_pass){
+		.mailbox = p->mailbox, .uids = p->scope.uids, .count = to, .parts = PREFETCH_ATTRIBUTES
+	};
+}
+
+static void reverse_hits(struct query *q, size_t from)
+{
+	for (size_t i = from, k = q->result.count; i + 1 < k; i++, k--) {
+		const uint32_t position = q->positions[i];
+
+		q->positions[i] = q->positions[k - 1];
+		q->positions[k - 1] = position;
+	}
+}
+
+/* The hits of a search for the last ones are in descending order until it ends. */
+static enum query_state close_window(struct query *q, const struct query_part *p)
+{
+	if (!q->spec.needs_last)
+		return QUERY_DONE;
+	reverse_hits(q, q->window_first_hit);
+	if (q->window_from > p->scope.from && !query_has_enough(q)) {
+		open_window(q, p, q->window_from);
+		return QUERY_AGAIN;
+	}
+	reverse_hits(q, 0);
+	return QUERY_DONE;
+}
+
 /* Add a part for the next mailbox. NO_MAILBOX: it is skipped. */
 static enum store_result enter_mailbox(struct query *q, struct store_view *v, struct mailbox *m_r, struct fault *why)
 {
@@ -73,10 +115,7 @@ static enum store_result enter_mailbox(struct query *q, struct store_view *v, st
 	}
 	q->parts[q->part_count++] = p;
 	q->is_scanning = true;
-	q->scan_at = p.scope.from;
-	q->pass = (struct message_pass){
-		.mailbox = p.mailbox, .uids = p.scope.uids, .count = p.scope.to, .parts = PREFETCH_ATTRIBUTES
-	};
+	open_window(q, &p, p.scope.to);
 	q->to_scan += p.scope.to - p.scope.from;
 	q->matcher->loads_summaries = true;
 	matcher_enter_mailbox(q->matcher, p.mailbox, p.scope.uids + p.scope.from, p.scope.to - p.scope.from);
@@ -157,7 +196,7 @@ static enum query_state walk(struct query *q, struct store_view *v, const struct
 	struct match_candidate c = { .view = v, .mailbox = m, .message = &msg, .now = q->now };
 	enum match_verdict verdict = MATCH_NO;
 	struct view_messages it;
-	size_t at = q->scan_at, end = p->scope.to;
+	size_t at = q->scan_at, end = q->window_to;
 	bool has_message = true, may_skip;
 
 	if (at >= end)
@@ -190,7 +229,7 @@ static enum query_state walk(struct query *q, struct store_view *v, const struct
 		if (verdict != MATCH_YES)
 			break;
 		add_hit(q, p, &c);
-		if (q->spec.mode == QUERY_FIRST)
+		if (query_has_enough(q) && !q->spec.needs_last)
 			end = at;
 	}
 	view_messages_end(&it);
@@ -204,7 +243,7 @@ static enum query_state walk(struct query *q, struct store_view *v, const struct
 	else if (it.result != STORE_OK)
 		(void)fault_set(why, FAULT_OPERATOR, "mailbox %llu cannot be read", (unsigned long long)p->mailbox);
 	else
-		return at < end ? QUERY_AGAIN : QUERY_DONE;
+		return at < end ? QUERY_AGAIN : close_window(q, p);
 	return QUERY_FAILED;
 }
 

@@ -171,7 +171,7 @@ static void a_search_covers_all_mailboxes(void **state)
 	assert_query(&fx.fred, (struct query_spec){ .filter.keys = &nothing }, "");
 	nothing.next = &fruit;
 	assert_query(&fx.fred, (struct query_spec){ .filter.keys = &any }, "b1 b2 c2");
-	assert_query(&fx.fred, (struct query_spec){ .filter.keys = &any, .mode = QUERY_FIRST }, "b1");
+	assert_query(&fx.fred, (struct query_spec){ .filter.keys = &any, .enough_hits = 1 }, "b1");
 }
 
 static void each_mailbox_can_have_its_own_result(void **state)

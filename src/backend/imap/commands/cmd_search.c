@@ -36,8 +36,7 @@ enum cmd_step cmd_search(struct session *s, struct command *cmd)
 	}
 	if (!context_check(s, cmd))
 		return CMD_DONE;
-	if (!search_command_begin(s, cmd, &st->search,
-	                          cmd->c.return_options == SEARCH_RETURN_MIN ? QUERY_FIRST : QUERY_LIST)) {
+	if (!search_command_begin(s, cmd, &st->search, QUERY_LIST)) {
 		if ((cmd->c.return_options & SEARCH_RETURN_SAVE) != 0)
 			selected_save(s->selected, NULL, 0);
 		return CMD_DONE;

@@ -30,7 +30,7 @@ layer_uses = {
   'io/net': ['base'],
   'io/sandbox': ['base', 'net'],
   'io/kv': ['base'],
-  'io/fulltext': ['base'],
+  'io/fulltext': ['base', 'mime'],
   'io/client': ['base', 'imap', 'lmtp', 'http', 'net'],
   'io/etcd': ['base', 'client'],
   'io/objects': ['base', 'http', 'client'],

@@ -39,6 +39,12 @@ void indexer_wake(struct indexer *ix)
 	(void)pthread_cond_signal(&ix->wake);
 }
 
+void indexer_forget_text(struct indexer *ix)
+{
+	text_reader_forget(ix->reader);
+	message_list_forget(ix->list);
+}
+
 /* Sleep for at most MS, or until there is something new; while it GATHERS, commits do not count. False: it timed out.
  */
 static bool sleep_until_changed(struct indexer *ix, uint64_t ms, bool gathers)
@@ -94,19 +100,26 @@ static bool take_all(struct indexer *ix)
 	return ok ? tidy_mailboxes(ix, batch_take_mailbox) : batch_abandon(ix);
 }
 
+/* No mailbox is pruned before all have their new mail, because moved messages take their index from their source. */
 static bool take_dirty(struct indexer *ix, struct map *dirty)
 {
+	mailbox_id_t *to_prune = must_calloc(dirty->n, sizeof(*to_prune));
 	struct map_iter it = { 0 };
 	struct bytes key;
+	size_t count = 0;
 	void *value;
 	bool ok = true;
 
 	while (ok && map_next(dirty, &it, &key, &value)) {
-		mailbox_id_t id;
+		bool needs_pruning = false;
 
-		memcpy(&id, key.p, sizeof(id));
-		ok = batch_take_mailbox(ix, id);
+		memcpy(&to_prune[count], key.p, sizeof(*to_prune));
+		ok = batch_add_new_mail(ix, to_prune[count], &needs_pruning);
+		count += needs_pruning;
 	}
+	for (size_t i = 0; ok && i < count; i++)
+		ok = batch_prune_mailbox(ix, to_prune[i], false);
+	free(to_prune);
 	return ok && batch_flush(ix);
 }
 
@@ -170,6 +183,7 @@ static bool take_changes(struct indexer *ix)
 
 static void round_failed(struct indexer *ix)
 {
+	indexer_forget_text(ix); /* it may be of a dropped batch */
 	if (ix->not_before_ms <= clock_mono_ms())
 		files_rest(ix);
 	(void)pthread_mutex_lock(&ix->lock);
@@ -198,7 +212,7 @@ static void run_round(struct indexer *ix)
 	compactions = ix->compactions;
 	(void)pthread_mutex_unlock(&ix->lock);
 	through = store_applied_lsn(ix->store);
-	if (!begin_round(ix) || !take_changes(ix) || !backfill_step(ix) ||
+	if (!begin_round(ix) || !take_changes(ix) || !backfill_step(ix) || !batch_renew_old_mail(ix) ||
 	    (compactions > ix->compacted && !tidy_compact(ix))) {
 		round_failed(ix);
 		return;
@@ -221,7 +235,7 @@ static bool has_work(struct indexer *ix, uint64_t *rest_ms_r)
 	has = ix->wants_scan || ix->dirty.n > 0 || ix->wants_rebuild != REBUILD_NOT || ix->text == NULL ||
 	      ix->erased < ix->erase_to || ix->compacted < ix->compactions;
 	(void)pthread_mutex_unlock(&ix->lock);
-	has = has || backfill_has_work(ix);
+	has = has || backfill_has_work(ix) || batch_has_old_mail(ix);
 	*rest_ms_r = POLL_MS;
 	if (has && now < ix->not_before_ms) {
 		has = false;
@@ -251,7 +265,7 @@ static void *indexer_main(void *arg)
 			/* Whatever was applied had nothing for us. */
 			atomic_store(&ix->through, store_applied_lsn(ix->store));
 			fulltext_release_memory(ix->text);
-			text_reader_forget(ix->reader);
+			indexer_forget_text(ix);
 			polls = ms == POLL_MS ? POLLS_PER_ROUND : 1;
 		}
 		while (!sleep_until_changed(ix, ms, works) && polls > 1 && access(request, F_OK) != 0)

@@ -50,15 +50,13 @@ struct indexer_progress {
 };
 struct indexer_progress indexer_compact_progress(struct indexer *ix);
 
-/* One string of a search, folded and simplified (mime_loose.h), and the messages that may contain it. */
+/* One string of a search, and the messages that may contain it. */
 struct indexer_key {
-	struct bytes key;          /* fulltext_may_ask() */
-	unsigned kinds;            /* where it is looked for: enum fulltext_kind */
-	bool is_known;             /* false: the index has no answer */
-	struct fulltext_hits hits; /* the caller frees them */
+	struct fulltext_query query; /* fulltext_may_ask() */
+	struct fulltext_hits hits;   /* the caller frees them */
 };
-/* Look up KEYS in RANGE. A message below UID *next_r that is not among a known key's hits does not contain the key in
- * the parts of its kinds. It blocks, so call it on a pool thread. */
+/* Look up KEYS in RANGE. A message below UID *next_r that is not among a key's hits does not contain its string. It
+ * blocks, so call it on a pool thread. */
 void indexer_ask(struct indexer *ix, const struct fulltext_range *range, struct indexer_key *keys, size_t count,
                  uint32_t *next_r);
 

@@ -50,10 +50,8 @@ static enum fulltext_result ask_reader(struct fulltext_reader *r, const struct f
 	uint32_t next;
 	enum fulltext_result result = fulltext_read_begin(r, range->mailbox, &next, why);
 
-	for (size_t i = 0; result == FULLTEXT_OK && next > 1 && i < count; i++) {
-		result = fulltext_find(r, range, keys[i].kinds, keys[i].key, &keys[i].hits, why);
-		keys[i].is_known = result == FULLTEXT_OK && !keys[i].hits.is_over;
-	}
+	for (size_t i = 0; result == FULLTEXT_OK && next > 1 && i < count; i++)
+		result = fulltext_find(r, range, &keys[i].query, &keys[i].hits, why);
 	fulltext_read_end(r);
 	*next_r = result == FULLTEXT_OK && next > 1 ? next : 0;
 	return result;

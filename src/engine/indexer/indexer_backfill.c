@@ -15,9 +15,10 @@ struct backfill {
 	atomic_bool has_ended; /* until then, the rest belongs to the thread */
 	uint64_t generation;
 	struct backfill_range range;
-	struct filter_entry entries[FULLTEXT_ADD_MAX];
-	size_t count, done;
-	struct buffer bits;
+	uint32_t uids[FULLTEXT_ADD_MAX];
+	size_t count;
+	struct entry_set done;
+	bool has_failed;
 };
 
 void indexer_add_archived(struct indexer *ix, mailbox_id_t mailbox, uint32_t first, uint32_t last)
@@ -62,24 +63,26 @@ static struct backfill_range shift_backfill(struct indexer *ix)
 }
 
 /* False: the partition or the archive is unavailable. */
-static bool backfill_message(struct backfill *b, struct text_reader *reader, struct filter_entry *e)
+static bool backfill_message(struct backfill *b, struct text_reader *reader, uint32_t uid)
 {
 	struct fault ignored;
 	struct store_view *v = store_view_open(b->indexer->store, &ignored);
-	const struct message_filters *filters;
+	const struct filter_entry *e;
 	struct body_handle h = { 0 };
 	struct message msg;
 
 	if (v == NULL)
 		return false;
-	if (store_view_message(v, b->range.mailbox, e->uid, &msg, &ignored) == STORE_OK)
+	if (store_view_message(v, b->range.mailbox, uid, &msg, &ignored) == STORE_OK)
 		(void)body_of(v, &msg, &h, &ignored);
 	store_view_close(&v);
-	filters = text_filters(b->indexer, reader, &h);
-	if (filters == NULL || filters->is_deferred)
+	e = text_index(b->indexer, reader, uid, &h, &b->done);
+	if (e == NULL)
 		return false;
-	text_filters_append(filters, e, &b->bits);
-	return true;
+	if (!entry_is_deferred(e))
+		return true;
+	b->done.count--;
+	return false;
 }
 
 static void *backfill_main(void *arg)
@@ -88,8 +91,8 @@ static void *backfill_main(void *arg)
 	struct indexer *ix = b->indexer;
 	struct text_reader *reader = text_reader_new();
 
-	while (b->done < b->count && !atomic_load(&ix->is_ending) && backfill_message(b, reader, &b->entries[b->done]))
-		b->done++;
+	while (!b->has_failed && b->done.count < b->count && entry_set_size(&b->done) < MAX_SET_BYTES)
+		b->has_failed = atomic_load(&ix->is_ending) || !backfill_message(b, reader, b->uids[b->done.count]);
 	text_reader_free(reader);
 	(void)pthread_mutex_lock(&ix->lock);
 	atomic_store(&b->has_ended, true);
@@ -101,7 +104,7 @@ static void *backfill_main(void *arg)
 static bool start_backfill(struct indexer *ix, struct backfill_range r)
 {
 	struct backfill *b = must_calloc(1, sizeof(*b));
-	const bool ok = fulltext_list_deferred(ix->text, r.mailbox, r.first, r.last, b->entries, &b->count);
+	const bool ok = fulltext_list_deferred(ix->text, r.mailbox, r.first, r.last, b->uids, &b->count);
 
 	b->indexer = ix;
 	b->range = r;
@@ -120,7 +123,7 @@ void backfill_end(struct indexer *ix)
 	if (ix->backfill == NULL)
 		return;
 	(void)pthread_join(ix->backfill->thread, NULL);
-	buffer_fini(&ix->backfill->bits);
+	entry_set_fini(&ix->backfill->done);
 	free(ix->backfill);
 	ix->backfill = NULL;
 }
@@ -128,11 +131,12 @@ void backfill_end(struct indexer *ix)
 static bool commit_backfill(struct indexer *ix)
 {
 	const struct backfill *b = ix->backfill;
-	const bool ok = b->done == 0 ||
-	                batch_replace(ix, b->generation, b->range.mailbox, b->entries, b->done, buffer_bytes(&b->bits));
+	const size_t done = b->done.count;
+	const bool ok = done == 0 || batch_replace(ix, b->generation, b->range.mailbox, &b->done);
+	const bool has_more = done < b->count || done == FULLTEXT_ADD_MAX;
 
-	if (ok && b->done == FULLTEXT_ADD_MAX)
-		indexer_add_archived(ix, b->range.mailbox, b->entries[b->done - 1].uid, b->range.last);
+	if (ok && has_more && !b->has_failed)
+		indexer_add_archived(ix, b->range.mailbox, b->uids[done - 1], b->range.last);
 	backfill_end(ix);
 	return ok;
 }

@@ -8,10 +8,9 @@
 #include "dav_records.h"
 #include "file.h"
 #include "indexer_private.h"
-#include "store_fill.h"
+#include "log.h"
 
-/* A batch is committed when it has read so much mail, changed so much of the index, or made so many steps. */
-#define BATCH_MAIL_BYTES (16u << 20)
+/* A batch is committed when it has read BATCH_MAIL_BYTES, changed so much of the index, or made so many steps. */
 #define BATCH_INDEX_BYTES (2u << 20)
 #define BATCH_STEPS 1000
 /* New messages are not indexed unless this much of the disk is left for mail. */
@@ -29,24 +28,19 @@ struct batch {
 	epoch_t epoch;       /* of that state */
 	uint64_t mail_bytes;
 	size_t steps;
-
-	/* The messages that one view has listed. A handle is empty if the body was not found. */
-	struct body_handle bodies[FULLTEXT_ADD_MAX];
-	struct filter_entry entries[FULLTEXT_ADD_MAX];
-	size_t count;
-	struct buffer bits;
 };
 
 void batch_open(struct indexer *ix)
 {
 	ix->batch = must_calloc(1, sizeof(*ix->batch));
 	ix->reader = text_reader_new();
+	ix->list = message_list_new();
 }
 
 void batch_free(struct indexer *ix)
 {
 	text_reader_free(ix->reader);
-	buffer_fini(&ix->batch->bits);
+	message_list_free(ix->list);
 	free(ix->batch);
 	ix->batch = NULL;
 }
@@ -162,52 +156,6 @@ static bool end_step(struct indexer *ix, bool ok)
 	       batch_flush(ix);
 }
 
-/* List the messages of mailbox ID from UID FROM on, as many as the batch takes. *is_over_r: there are no more. */
-static bool list_messages(struct batch *b, struct store_view *v, mailbox_id_t id, uint32_t from, bool *is_over_r)
-{
-	struct view_messages it;
-	struct message msg;
-	struct fault ignored;
-	bool ok;
-
-	*is_over_r = false;
-	store_view_messages(v, id, from, &it);
-	while (b->count < FULLTEXT_ADD_MAX && b->mail_bytes < BATCH_MAIL_BYTES) {
-		*is_over_r = !view_messages_next(&it, &msg);
-		if (*is_over_r)
-			break;
-		(void)body_of(v, &msg, &b->bodies[b->count], &ignored);
-		b->bodies[b->count].access = BODY_LOCAL_ONLY;
-		b->entries[b->count++].uid = msg.uid;
-		b->mail_bytes += msg.size;
-	}
-	ok = it.result == STORE_OK;
-	view_messages_end(&it);
-	return ok;
-}
-
-/* Make the filters of the listed messages. Conversions can be slow, so an erasure cuts the list short. */
-static bool read_messages(struct indexer *ix, bool *is_over)
-{
-	struct batch *b = ix->batch;
-
-	buffer_clear(&b->bits);
-	for (size_t i = 0; i < b->count; i++) {
-		const struct message_filters *m = atomic_load(&ix->is_ending) || store_is_filling(ix->store)
-		                                          ? NULL
-		                                          : text_filters(ix, ix->reader, &b->bodies[i]);
-
-		if (m == NULL)
-			return false;
-		text_filters_append(m, &b->entries[i], &b->bits);
-		if (i + 1 < b->count && tidy_must_erase(ix)) {
-			b->count = i + 1;
-			*is_over = false;
-		}
-	}
-	return true;
-}
-
 /* What a step has learned of a mailbox. */
 struct mailbox_step {
 	struct fulltext_mailbox indexed;
@@ -215,28 +163,38 @@ struct mailbox_step {
 	bool is_over;    /* all of its messages are indexed */
 };
 
-static bool take_messages(struct indexer *ix, mailbox_id_t id, struct mailbox_step *s)
+/* List the messages of mailbox ID from UID FROM on, as many as the batch takes. Returns their indexes, or NULL. */
+static const struct entry_set *index_messages(struct indexer *ix, mailbox_id_t id, uint32_t from,
+                                              struct mailbox_step *s)
 {
+	static const struct entry_set none;
 	struct store_view *v = open_batch_view(ix);
-	struct batch *b = ix->batch;
+	struct list_request request = { id, from, &ix->batch->mail_bytes, .is_over = true };
 	struct mailbox box;
 	const enum store_result result = v == NULL ? STORE_FAILED : store_view_mailbox_by_id(v, id, &box, NULL);
 	bool ok = result != STORE_FAILED;
 
-	b->count = 0;
-	s->is_over = true;
 	s->exists = result == STORE_OK && !dav_holds_resources(box.acl) ? box.exists : 0;
-	if (s->exists > 0 && box.uidnext > s->indexed.next)
-		ok = list_messages(b, v, id, s->indexed.next, &s->is_over);
-	ok = ok && (b->count == 0 || (check_room(ix) && begin_step(ix, v)));
+	if (s->exists > 0 && box.uidnext > from)
+		ok = message_list_fill(ix, v, &request);
+	if (ok && request.count > 0)
+		ok = check_room(ix) && begin_step(ix, v);
 	store_view_close(&v);
-	if (!ok || b->count == 0)
-		return ok;
-	if (!read_messages(ix, &s->is_over))
-		return false;
-	s->indexed.next = b->entries[b->count - 1].uid + 1;
-	s->indexed.count += b->count;
-	return fulltext_add(ix->text, id, b->entries, b->count, buffer_bytes(&b->bits));
+	s->is_over = request.is_over;
+	if (!ok)
+		return NULL;
+	return request.count == 0 ? &none : message_list_index(ix, &s->is_over);
+}
+
+static bool take_messages(struct indexer *ix, mailbox_id_t id, struct mailbox_step *s)
+{
+	const struct entry_set *set = index_messages(ix, id, s->indexed.next, s);
+
+	if (set == NULL || set->count == 0)
+		return set != NULL;
+	s->indexed.next = set->entries[set->count - 1].uid + 1;
+	s->indexed.count += set->count;
+	return fulltext_add(ix->text, id, set);
 }
 
 /* How many messages of mailbox ID are below UID NEXT. It may be reported as 0 if there are many others. */
@@ -310,7 +268,7 @@ static bool prune_blocks(struct indexer *ix, mailbox_id_t id, uint32_t *position
 	return ok && !s.has_failed;
 }
 
-static bool prune_mailbox(struct indexer *ix, mailbox_id_t id, bool merges)
+bool batch_prune_mailbox(struct indexer *ix, mailbox_id_t id, bool merges)
 {
 	for (uint32_t position = 1; position != 0;) {
 		if (!end_step(ix, prune_blocks(ix, id, &position, merges)))
@@ -335,21 +293,30 @@ static bool update_mailbox(struct indexer *ix, mailbox_id_t id, struct mailbox_s
 	return true;
 }
 
-bool batch_take_mailbox(struct indexer *ix, mailbox_id_t id)
+bool batch_add_new_mail(struct indexer *ix, mailbox_id_t id, bool *needs_pruning_r)
 {
 	struct mailbox_step s;
 
 	if (!update_mailbox(ix, id, &s))
 		return false;
-	return s.indexed.count <= (s.exists == 0 ? 0 : 2 * (uint64_t)s.exists + GONE_MIN) ||
-	       prune_mailbox(ix, id, false);
+	*needs_pruning_r = s.indexed.count > (s.exists == 0 ? 0 : 2 * (uint64_t)s.exists + GONE_MIN);
+	return true;
+}
+
+bool batch_take_mailbox(struct indexer *ix, mailbox_id_t id)
+{
+	bool needs_pruning;
+
+	if (!batch_add_new_mail(ix, id, &needs_pruning))
+		return false;
+	return !needs_pruning || batch_prune_mailbox(ix, id, false);
 }
 
 bool batch_compact_mailbox(struct indexer *ix, mailbox_id_t id)
 {
 	struct mailbox_step s;
 
-	if (!update_mailbox(ix, id, &s) || !prune_mailbox(ix, id, true))
+	if (!update_mailbox(ix, id, &s) || !batch_prune_mailbox(ix, id, true))
 		return false;
 	(void)atomic_fetch_add(&ix->compacted_texts, s.exists);
 	return true;
@@ -363,15 +330,70 @@ bool batch_erase_mailbox(struct indexer *ix, mailbox_id_t id)
 	if (!end_step(ix,
 	              fulltext_mailbox(ix->text, id, &indexed) && count_messages_below(ix, id, indexed.next, &exists)))
 		return false;
-	return indexed.count <= exists || prune_mailbox(ix, id, false);
+	return indexed.count <= exists || batch_prune_mailbox(ix, id, false);
 }
 
-bool batch_replace(struct indexer *ix, uint64_t generation, mailbox_id_t id, const struct filter_entry *entries,
-                   size_t count, struct bytes bits)
+/* Begin a step that needs nothing from the store. */
+static bool begin_plain_step(struct indexer *ix)
 {
 	struct store_view *v = open_batch_view(ix);
-	const bool ok = v != NULL && ix->batch->generation == generation && check_room(ix) && begin_step(ix, v);
+	const bool ok = v != NULL && check_room(ix) && begin_step(ix, v);
 
 	store_view_close(&v);
-	return end_step(ix, ok && fulltext_replace(ix->text, id, entries, count, bits)) && batch_flush(ix);
+	return ok;
+}
+
+bool batch_replace(struct indexer *ix, uint64_t generation, mailbox_id_t id, const struct entry_set *newer)
+{
+	if (!begin_plain_step(ix) || ix->batch->generation != generation)
+		return batch_abandon(ix);
+	return end_step(ix, fulltext_replace(ix->text, id, newer)) && batch_flush(ix);
+}
+
+static bool set_old_position(struct indexer *ix, mailbox_id_t id, uint32_t uid)
+{
+	return fulltext_set_fact(ix->text, FULLTEXT_OLD_MAILBOX, id) &&
+	       fulltext_set_fact(ix->text, FULLTEXT_OLD_UID, uid);
+}
+
+/* Index the next old messages again, and move the position behind them. */
+static bool renew_messages(struct indexer *ix)
+{
+	const mailbox_id_t position = fulltext_fact(ix->text, FULLTEXT_OLD_MAILBOX);
+	const struct entry_set *set;
+	struct mailbox_step s;
+	mailbox_id_t id;
+	uint32_t from;
+
+	if (!begin_plain_step(ix) || !fulltext_next_mailbox(ix->text, position - 1, &id))
+		return false;
+	if (id == 0)
+		return set_old_position(ix, 0, 0);
+	from = id == position ? (uint32_t)fulltext_fact(ix->text, FULLTEXT_OLD_UID) : 0;
+	set = index_messages(ix, id, from + 1, &s);
+	if (set == NULL || !fulltext_replace(ix->text, id, set))
+		return false;
+	if (s.is_over)
+		return set_old_position(ix, id + 1, 0);
+	return set_old_position(ix, id, set->entries[set->count - 1].uid);
+}
+
+bool batch_has_old_mail(const struct indexer *ix)
+{
+	return ix->text != NULL && fulltext_fact(ix->text, FULLTEXT_OLD_MAILBOX) != 0;
+}
+
+bool batch_renew_old_mail(struct indexer *ix)
+{
+	if (!batch_has_old_mail(ix))
+		return true;
+	do {
+		if (!end_step(ix, renew_messages(ix)))
+			return false;
+	} while (ix->batch->is_open && batch_has_old_mail(ix) && !tidy_must_erase(ix));
+	if (!batch_flush(ix))
+		return false;
+	if (!batch_has_old_mail(ix))
+		log_event(LOG_INFO, "search.index.converted", LOG_STR("dir", ix->dir));
+	return true;
 }

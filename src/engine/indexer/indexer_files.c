@@ -89,7 +89,7 @@ bool files_take_request(struct indexer *ix)
 
 	if (is_there) {
 		attachment_texts_clear(ix->attachments, &ix->is_ending);
-		text_reader_forget(ix->reader);
+		indexer_forget_text(ix);
 		is_there = !atomic_load(&ix->is_ending) && unlink(path) == 0;
 	}
 	free(path);
@@ -193,6 +193,7 @@ void files_rebuild(struct indexer *ix, bool keeps_serving)
 	log_event(LOG_INFO, "search.index.anew", LOG_STR("dir", ix->dir), LOG_U64("texts", atomic_load(&ix->texts)));
 	(void)atomic_fetch_add(&ix->rebuilds, 1);
 	fulltext_close(&ix->text);
+	indexer_forget_text(ix);
 	atomic_store(&ix->through, 0);
 	/* The next number first: the names of what is removed are not used again while it may be open. */
 	open_new(ix, keeps_serving && serving != 0);

@@ -13,6 +13,9 @@
 #include "store_view.h"
 
 enum { READERS_KEPT = 4, MAX_BACKFILLS = 1024 };
+/* One transaction reads so much mail. Indexes are written when they have this entry_set_size(). */
+#define BATCH_MAIL_BYTES (16u << 20)
+#define MAX_SET_BYTES (4u << 20)
 
 /* Messages whose deferred filters are wanted. */
 struct backfill_range {
@@ -66,6 +69,7 @@ struct indexer {
 	uint64_t number;            /* of its file */
 	struct batch *batch;        /* indexer_batch.c */
 	struct text_reader *reader; /* indexer_text.c */
+	struct message_list *list;  /* indexer_list.c */
 	struct backfill *backfill;  /* indexer_backfill.c; NULL: none is running */
 	uint64_t not_before_ms;     /* after a failure */
 	struct backoff backoff;
@@ -84,13 +88,19 @@ struct indexer {
 typedef bool batch_mailbox_fn(struct indexer *ix, mailbox_id_t id);
 /* Index the new messages. The filters of expunged ones are removed when they are the majority. */
 bool batch_take_mailbox(struct indexer *ix, mailbox_id_t id);
+/* Its two halves. With MERGES, the second one also merges small blocks. */
+bool batch_add_new_mail(struct indexer *ix, mailbox_id_t id, bool *needs_pruning_r);
+bool batch_prune_mailbox(struct indexer *ix, mailbox_id_t id, bool merges);
 /* Index the new messages, remove the filters of expunged ones, and merge small blocks. */
 bool batch_compact_mailbox(struct indexer *ix, mailbox_id_t id);
 /* Only remove the filters of expunged messages. It reads no mail, and needs little free space. */
 bool batch_erase_mailbox(struct indexer *ix, mailbox_id_t id);
 /* fulltext_replace() and commit, unless the history has changed since GENERATION. */
-bool batch_replace(struct indexer *ix, uint64_t generation, mailbox_id_t id, const struct filter_entry *entries,
-                   size_t count, struct bytes bits);
+bool batch_replace(struct indexer *ix, uint64_t generation, mailbox_id_t id, const struct entry_set *newer);
+/* Whether messages remain that were indexed without their terms. */
+bool batch_has_old_mail(const struct indexer *ix);
+/* Index one batch of them again, and commit. Archived ones keep their filters. */
+bool batch_renew_old_mail(struct indexer *ix);
 bool batch_flush(struct indexer *ix);
 /* Drop the batch, and report the failure of the file, if there was one. Always false. */
 bool batch_abandon(struct indexer *ix);
@@ -98,21 +108,31 @@ void batch_open(struct indexer *ix);
 void batch_free(struct indexer *ix);
 
 /* indexer_text.c. Each thread has its own reader. */
-struct message_filters {
-	lsn_t body; /* 0: they are not reused */
-	uint64_t hash;
-	bool is_deferred; /* the message is archived, and was not read */
-	uint8_t seed, width[FILTER_PARTS];
-	struct buffer bits; /* the header's filter, and then the body's */
-};
 struct text_reader *text_reader_new(void);
 void text_reader_free(struct text_reader *r);
-/* Free the filters and the message that it has kept. */
+/* Free the text that it has kept. */
 void text_reader_forget(struct text_reader *r);
-/* Lent until the next call. H may be empty. NULL: the partition is unavailable. */
-const struct message_filters *text_filters(struct indexer *ix, struct text_reader *r, const struct body_handle *h);
-/* Append M to BITS, and set all of E but its UID. */
-void text_filters_append(const struct message_filters *m, struct filter_entry *e, struct buffer *bits);
+/* Append the entry of message UID to SET, and return it. H may be empty. NULL: the partition is unavailable. */
+const struct filter_entry *text_index(struct indexer *ix, struct text_reader *r, uint32_t uid,
+                                      const struct body_handle *h, struct entry_set *set);
+
+/* indexer_list.c, on the thread. */
+struct list_request {
+	mailbox_id_t mailbox;
+	uint32_t from;        /* the first UID */
+	uint64_t *mail_bytes; /* grows by the mail that must be read; the list ends at BATCH_MAIL_BYTES */
+	size_t count;         /* the result: the number of listed messages, */
+	bool is_over;         /* and whether the mailbox has no more */
+};
+struct message_list *message_list_new(void);
+void message_list_free(struct message_list *l);
+/* Free the indexes that it has kept. */
+void message_list_forget(struct message_list *l);
+/* False: the store or the index has failed. */
+bool message_list_fill(struct indexer *ix, struct store_view *v, struct list_request *request);
+/* The indexes of the listed messages, lent until the next call. If they are only the first ones, it clears *IS_OVER.
+ * Close the view first. NULL: the partition is unavailable, or the indexer stops. */
+const struct entry_set *message_list_index(struct indexer *ix, bool *is_over);
 
 /* indexer_backfill.c, on the thread. */
 bool backfill_has_work(struct indexer *ix);
@@ -162,6 +182,8 @@ bool files_are_stalled(struct indexer *ix);
 /* RESULT is a failure: log it, count it, and see that it is repaired. */
 void files_failed(struct indexer *ix, enum fulltext_result result, const struct fault *why);
 
+/* indexer.c: free the text that the thread has kept from its last messages. On the thread. */
+void indexer_forget_text(struct indexer *ix);
 /* indexer.c: let the thread look for work. Under the lock. */
 void indexer_wake(struct indexer *ix);
 

@@ -1,29 +1,23 @@
-/* indexer_text.c - reads a message and makes the filters of its text.
+/* indexer_text.c - reads a message and makes the index of its text.
  *
- * The text is what SEARCH looks at: all header fields and text parts, decoded, folded and simplified. A message whose
- * text is too long, cannot be read, or has a header of which HEADER sees more, gets no filters, and every search reads
- * it. */
+ * The text is what SEARCH looks at: all header fields and text parts, decoded and folded. A message whose text is too
+ * long, cannot be read, or has a header of which HEADER sees more, gets no index, and every search reads it. */
 #include <stdlib.h>
 
 #include "alloc.h"
 #include "body_suspect.h"
 #include "indexer_private.h"
-#include "mime_loose.h"
 #include "mime_raw.h"
 
 #define TEXT_MAX (1u << 20)
-/* Few headers of real mail need less, so it costs little to give short ones fewer false hits. */
-#define HEADER_WIDTH_MIN 5
 #define KEEP_BUFFER (1u << 20)
-/* The filters of recent bodies are kept for their other recipients and their copies, until the indexer is idle. */
-#define RECENT_FILTERS 1024
 
 struct text_reader {
-	struct filter_maker *makers[FILTER_PARTS]; /* owned; NULL while the indexer is idle */
+	struct index_maker *maker; /* owned; NULL while the indexer is idle */
 	struct buffer message;
-	size_t room;                    /* for more text of the message */
-	bool is_complete;               /* all of its text has been added so far */
-	struct message_filters *recent; /* RECENT_FILTERS of them; owned, and NULL with the makers */
+	size_t room;           /* for more text of the message */
+	bool is_complete;      /* all of its text has been added so far */
+	enum term_field field; /* whose values are being added */
 };
 
 struct text_reader *text_reader_new(void)
@@ -33,22 +27,8 @@ struct text_reader *text_reader_new(void)
 
 void text_reader_forget(struct text_reader *r)
 {
-	for (size_t i = 0; r->recent != NULL && i < RECENT_FILTERS; i++)
-		buffer_fini(&r->recent[i].bits);
-	for (size_t i = 0; i < FILTER_PARTS; i++)
-		free(r->makers[i]);
-	free(r->recent);
+	index_maker_free(&r->maker);
 	buffer_fini(&r->message);
-	*r = (struct text_reader){ 0 };
-}
-
-static void prepare_text_reader(struct text_reader *r)
-{
-	if (r->recent != NULL)
-		return;
-	r->recent = must_calloc(RECENT_FILTERS, sizeof(*r->recent));
-	for (size_t i = 0; i < FILTER_PARTS; i++)
-		r->makers[i] = filter_maker_new();
 }
 
 void text_reader_free(struct text_reader *r)
@@ -57,24 +37,45 @@ void text_reader_free(struct text_reader *r)
 	free(r);
 }
 
-/* mime_text_fn. The filters ignore case and white space, so ASCII needs no preparation. */
+/* mime_text_fn. */
 static bool add_text(void *arg, struct bytes text, unsigned what)
 {
 	struct text_reader *r = arg;
-	struct buffer simplified = { 0 };
+	const bool is_ascii = (what & MIME_TEXT_ASCII) != 0;
 
 	if (text.n >= r->room) {
 		r->is_complete = false;
 		return true;
 	}
 	r->room -= text.n + 1;
-	if ((what & MIME_TEXT_ASCII) == 0) {
-		mime_simplify(text, &simplified);
-		text = buffer_bytes(&simplified);
-	}
-	filter_add_text(r->makers[(what & MIME_TEXT_HEADER) != 0 ? FILTER_HEADER : FILTER_BODY], text);
-	buffer_fini(&simplified);
+	if ((what & MIME_TEXT_HEADER) != 0)
+		index_maker_add_header(r->maker, text, is_ascii);
+	else
+		index_maker_add_body(r->maker, text, is_ascii);
 	return false;
+}
+
+/* mime_text_fn. */
+static bool add_field_value(void *arg, struct bytes text, unsigned what)
+{
+	struct text_reader *r = arg;
+
+	index_maker_add_value(r->maker, r->field, text, (what & MIME_TEXT_ASCII) != 0);
+	return false;
+}
+
+/* These are the texts that a search for one field looks at. */
+static void add_field_values(struct text_reader *r, const struct mime_limits *limits)
+{
+	struct arena a = { 0 };
+	struct bytes header = mime_raw_header(buffer_bytes(&r->message), limits, &a), name, body;
+
+	while (mime_next_field(&header, &name, &body)) {
+		r->field = term_field_named(name);
+		if (r->field != TERM_FIELDS)
+			(void)mime_field_text(name, body, add_field_value, r);
+	}
+	arena_fini(&a);
 }
 
 /* Whether HEADER finds nothing in MESSAGE's header that is not among its texts: the header is within the limits, and
@@ -92,7 +93,7 @@ static bool has_plain_header(struct bytes message, const struct mime_limits *lim
 	return true;
 }
 
-/* A conversion that has failed may succeed later, so such a message gets no filters. */
+/* A conversion that has failed may succeed later, so such a message gets no index. */
 static enum body_result collect_attachments(struct indexer *ix, struct text_reader *r, const struct body_handle *h)
 {
 	struct text_request request = { .body = h,
@@ -122,6 +123,8 @@ static enum body_result collect_text(struct indexer *ix, struct text_reader *r, 
 	r->is_complete = result == BODY_OK && has_plain_header(buffer_bytes(&r->message), ix->limits);
 	if (r->is_complete)
 		(void)mime_each_text(buffer_bytes(&r->message), ix->limits, true, add_text, r);
+	if (r->is_complete)
+		add_field_values(r, ix->limits);
 	suspect_leave(&decoding);
 	if (result == BODY_OK)
 		result = collect_attachments(ix, r, h);
@@ -130,46 +133,26 @@ static enum body_result collect_text(struct indexer *ix, struct text_reader *r, 
 	return result;
 }
 
-const struct message_filters *text_filters(struct indexer *ix, struct text_reader *r, const struct body_handle *h)
+const struct filter_entry *text_index(struct indexer *ix, struct text_reader *r, uint32_t uid,
+                                      const struct body_handle *h, struct entry_set *set)
 {
-	struct message_filters *m;
 	struct body_scope scope;
 	enum body_result result;
+	struct filter_entry *e;
 
-	prepare_text_reader(r);
-	m = &r->recent[h->id % RECENT_FILTERS];
-	if (h->id != 0 && m->body == h->id && m->hash == h->hash)
-		return m;
+	if (r->maker == NULL)
+		r->maker = index_maker_new();
+	index_maker_begin(r->maker, set);
 	r->is_complete = false;
 	result = body_enter(&scope, h, WAITS_FOR_ANYTHING) ? collect_text(ix, r, h) : BODY_OK;
 	body_leave(&scope);
-	m->body = r->is_complete ? h->id : 0;
-	m->hash = h->hash;
-	m->seed = (uint8_t)h->id;
-	buffer_fini(&m->bits); /* or each slot would grow to the size of the largest filter */
-	for (size_t i = 0; i < FILTER_PARTS; i++) {
-		const uint8_t width = filter_finish(r->makers[i], m->seed, i == FILTER_HEADER ? HEADER_WIDTH_MIN : 1,
-		                                    &m->bits);
-
-		m->width[i] = r->is_complete ? width : 0;
-	}
-	m->is_deferred = result == BODY_UNAVAILABLE;
-	if (!r->is_complete) {
-		buffer_clear(&m->bits);
-		m->seed = m->is_deferred ? FULLTEXT_DEFERRED_SEED : 0;
-	}
-	return result == BODY_FAILED ? NULL : m;
-}
-
-void text_filters_append(const struct message_filters *m, struct filter_entry *e, struct buffer *bits)
-{
-	size_t at = bits->n;
-
-	e->seed = m->seed;
-	for (size_t part = 0; part < FILTER_PARTS; part++) {
-		e->stride[part] = e->width[part] = m->width[part];
-		e->at[part] = (uint32_t)at;
-		at += (size_t)m->width[part] * FILTER_SLICES;
-	}
-	buffer_add(bits, buffer_bytes(&m->bits));
+	e = index_maker_finish(r->maker, uid, h->id);
+	if (!r->is_complete)
+		*e = (struct filter_entry){ .body = h->id,
+			                    .uid = uid,
+			                    .seed = result == BODY_UNAVAILABLE ? DEFERRED_SEED : 0 };
+	if (result != BODY_FAILED)
+		return e;
+	set->count--;
+	return NULL;
 }

@@ -23,7 +23,7 @@ static bool scrub_files(struct indexer *ix)
 	uint64_t shrunk_ms = clock_mono_ms();
 	struct fault why;
 
-	text_reader_forget(ix->reader);
+	indexer_forget_text(ix);
 	while (result == FULLTEXT_BUSY && !atomic_load(&ix->is_ending) &&
 	       clock_mono_ms() - shrunk_ms < SCRUB_STALL_MS) {
 		const uint64_t before = atomic_load(&ix->bytes);
@@ -84,7 +84,7 @@ void tidy_erase_by_force(struct indexer *ix)
 {
 	if (!begin_erasure(ix))
 		return;
-	text_reader_forget(ix->reader);
+	indexer_forget_text(ix);
 	if (files_discard(ix))
 		note_erased(ix);
 }

@@ -4,6 +4,7 @@ layer_sources += files(
   'indexer_backfill.c',
   'indexer_batch.c',
   'indexer_files.c',
+  'indexer_list.c',
   'indexer_text.c',
   'indexer_tidy.c',
 )

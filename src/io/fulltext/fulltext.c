@@ -21,11 +21,14 @@ static const char *const statements[S_COUNT] = {
 	[S_NEXT_MAILBOX] = "SELECT mailbox, 0 FROM block WHERE mailbox > ?1 ORDER BY mailbox LIMIT 1",
 	[S_BLOCKS_AFTER] = SQL_BLOCKS_AFTER,
 	[S_BLOCKS_BACKWARDS] = SQL_BLOCKS_BACKWARDS,
-	[S_ADD_BLOCK] = "INSERT INTO block VALUES(?1, ?2, ?3, ?4, ?5, ?6)",
+	[S_ADD_BLOCK] = "INSERT INTO block VALUES(?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)",
 	[S_DROP_BLOCK] = "DELETE FROM block WHERE mailbox = ?1 AND next = ?2",
 	[S_PIECES] = SQL_PIECES,
 	[S_ADD_PIECE] = "INSERT INTO piece(owner, bits) VALUES(?1, ?2)",
 	[S_DROP_PIECES] = "DELETE FROM piece WHERE id BETWEEN ?1 AND ?2",
+	[S_BODY] = "SELECT mailbox, uid FROM body WHERE id = ?1",
+	[S_PUT_BODY] = "INSERT OR REPLACE INTO body VALUES(?1, ?2, ?3)",
+	[S_DROP_BODY] = "DELETE FROM body WHERE id = ?1 AND mailbox = ?2 AND uid = ?3",
 };
 
 bool fulltext_check(struct fulltext *f, int rc)

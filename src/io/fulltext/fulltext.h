@@ -1,8 +1,8 @@
-/* fulltext.h - an index that finds the messages of a mailbox which may contain a string. It stores blocks of filters
- * (filter_block.h) in SQLite, and is the only user of sqlite3.h.
+/* fulltext.h - an index that finds the messages of a mailbox which contain a string. It stores blocks (filter_block.h)
+ * in SQLite, and is the only user of sqlite3.h.
  *
- * The hits are a superset: every message that contains the string is among them, and the caller checks each one. Texts
- * and strings must be folded alike. Of each mailbox, all messages below some UID are indexed.
+ * Every message that contains the string is among the hits. A hit is either certain, or the caller has to check it.
+ * Texts and strings must be folded alike. Of each mailbox, all messages below some UID are indexed.
  *
  * Each page of the file has a hash, so damage is reported as FULLTEXT_DAMAGED and never hides a hit. A crash leaves
  * what was committed; a power failure may leave an earlier commit. Format: docs/internals/formats.md "Search index".
@@ -15,6 +15,7 @@
 #include "bytes.h"
 #include "fault.h"
 #include "filter_block.h"
+#include "index_maker.h"
 
 enum fulltext_result {
 	FULLTEXT_OK,
@@ -24,9 +25,6 @@ enum fulltext_result {
 	FULLTEXT_BUSY,     /* only from fulltext_scrub() */
 	FULLTEXT_FAILED,   /* anything else */
 };
-
-/* Bits of KINDS. */
-enum fulltext_kind { FULLTEXT_HEADER = 1 << FILTER_HEADER, FULLTEXT_BODY = 1 << FILTER_BODY };
 
 struct fulltext_mailbox {
 	uint32_t next;  /* all messages below this UID are indexed; at least 1 */
@@ -40,6 +38,9 @@ enum fulltext_fact {
 	FULLTEXT_CURRENT,   /* 1: it has once been complete */
 	FULLTEXT_TEXTS,     /* fulltext_texts() */
 	FULLTEXT_CONVERTER, /* identifies how the text of attachments was extracted; 0: it was not */
+	/* Messages after this mailbox and UID may lack their terms, because format 5 has indexed them. 0: none do. */
+	FULLTEXT_OLD_MAILBOX,
+	FULLTEXT_OLD_UID,
 	FULLTEXT_FACTS,
 };
 
@@ -64,19 +65,28 @@ bool fulltext_next_mailbox(struct fulltext *f, uint64_t after, uint64_t *mailbox
 
 /* One transaction at a time. Within it, false means that it has failed, and can only be ended. */
 bool fulltext_begin(struct fulltext *f);
-/* Add the next COUNT messages of MAILBOX, at most FULLTEXT_ADD_MAX, whose UIDs ascend and whose filters are in BITS. */
+/* Add the next messages of MAILBOX, at most FULLTEXT_ADD_MAX, whose UIDs ascend. */
 #define FULLTEXT_ADD_MAX 500
-bool fulltext_add(struct fulltext *f, uint64_t mailbox, const struct filter_entry *entries, size_t count,
-                  struct bytes bits);
-/* An entry without filters that has this seed is deferred: it may get them later. */
-#define FULLTEXT_DEFERRED_SEED 255
-/* Set the UIDs of up to FULLTEXT_ADD_MAX ENTRIES to those of the first deferred messages from FIRST to LAST. It needs
- * no transaction. */
-bool fulltext_list_deferred(struct fulltext *f, uint64_t mailbox, uint32_t first, uint32_t last,
-                            struct filter_entry *entries, size_t *count_r);
-/* Like fulltext_add(), but it replaces the filters of indexed messages, and ignores the other ENTRIES. */
-bool fulltext_replace(struct fulltext *f, uint64_t mailbox, const struct filter_entry *entries, size_t count,
-                      struct bytes bits);
+bool fulltext_add(struct fulltext *f, uint64_t mailbox, const struct entry_set *added);
+/* Set up to FULLTEXT_ADD_MAX UIDS to those of the first deferred messages from FIRST to LAST. It needs no transaction.
+ */
+bool fulltext_list_deferred(struct fulltext *f, uint64_t mailbox, uint32_t first, uint32_t last, uint32_t *uids,
+                            size_t *count_r);
+/* Like fulltext_add(), but it replaces the entries of indexed messages, and ignores the others. An entry that has an
+ * index is not replaced by one without. */
+bool fulltext_replace(struct fulltext *f, uint64_t mailbox, const struct entry_set *newer);
+
+/* Where a copy of a message is indexed. */
+struct fulltext_place {
+	uint64_t mailbox; /* 0: no copy is known */
+	uint32_t uid;
+	uint32_t next; /* identifies the block within the mailbox */
+	uint64_t size; /* of the block */
+};
+bool fulltext_locate(struct fulltext *f, uint64_t body, struct fulltext_place *place_r);
+/* Append the entries of the block that has the message at PLACE to SET. */
+bool fulltext_load(struct fulltext *f, const struct fulltext_place *place, struct entry_set *set);
+
 /* Whether the message UID still exists. The calls mostly have ascending UIDs. */
 typedef bool fulltext_keep_fn(void *arg, uint32_t uid);
 /* Remove the filters that KEEP rejects from the next blocks of MAILBOX, at most a few megabytes. Only the blocks that
@@ -110,18 +120,27 @@ void fulltext_read_end(struct fulltext_reader *r);
 struct fulltext_range {
 	uint64_t mailbox;
 	uint32_t first, last; /* UIDs */
-	size_t limit;         /* of the hits */
+};
+
+struct fulltext_query {
+	struct bytes string;   /* folded and squeezed */
+	bool is_loose;         /* it is a key of mime_loose.h */
+	enum term_field field; /* where it is looked for; TERM_FIELDS: only where IN_HEADER applies */
+	bool in_header;        /* it may also be anywhere in the header */
 };
 
 struct fulltext_hits {
-	uint32_t *uids; /* ascending; the caller frees them */
+	uint32_t *uids;   /* ascending */
+	bool *is_certain; /* for each: the query's field contains the string */
 	size_t count;
-	bool is_over; /* there are more than the limit, so none is returned */
 };
-/* Whether the index can exclude any message for KEY. */
-bool fulltext_may_ask(struct bytes key);
-/* The indexed messages in RANGE whose parts of KINDS may contain KEY. HITS_R is empty unless the result is OK. */
-enum fulltext_result fulltext_find(struct fulltext_reader *r, const struct fulltext_range *range, unsigned kinds,
-                                   struct bytes key, struct fulltext_hits *hits_r, struct fault *why);
+/* Leave them empty. */
+void fulltext_hits_fini(struct fulltext_hits *hits);
+
+/* Whether the index can decide any message for Q. */
+bool fulltext_may_ask(const struct fulltext_query *q);
+/* The indexed messages in RANGE that may contain the string. HITS_R is empty unless the result is OK. */
+enum fulltext_result fulltext_find(struct fulltext_reader *r, const struct fulltext_range *range,
+                                   const struct fulltext_query *q, struct fulltext_hits *hits_r, struct fault *why);
 
 #endif

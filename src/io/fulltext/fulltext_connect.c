@@ -16,6 +16,7 @@ static const char writer_settings[] = "PRAGMA cache_size = -8192; PRAGMA synchro
 static const char reader_settings[] = "PRAGMA cache_size = -2048; PRAGMA query_only = ON; PRAGMA temp_store = MEMORY";
 
 /* clang-format off */
+#define SQL_BODY_TABLE "CREATE TABLE body(id INTEGER PRIMARY KEY, mailbox INTEGER, uid INTEGER);"
 static const char schema[] =
 	"PRAGMA page_size = " STRING(FULLTEXT_PAGE) ";"
 	"PRAGMA auto_vacuum = INCREMENTAL;"
@@ -23,10 +24,24 @@ static const char schema[] =
 	"BEGIN IMMEDIATE;"
 	"CREATE TABLE fact(id INTEGER PRIMARY KEY, value INTEGER);"
 	"CREATE TABLE block(mailbox INTEGER, next INTEGER, count INTEGER, header_width INTEGER, body_width INTEGER,"
-	" piece INTEGER, PRIMARY KEY(mailbox, next)) WITHOUT ROWID;"
+	" piece INTEGER, group_count INTEGER, group_width INTEGER, group_bytes INTEGER, PRIMARY KEY(mailbox, next))"
+	" WITHOUT ROWID;"
+	SQL_BODY_TABLE
 	"CREATE TABLE piece(id INTEGER PRIMARY KEY, owner INTEGER, bits BLOB);"
 	"PRAGMA application_id = " STRING(FULLTEXT_APPLICATION) ";"
 	"PRAGMA user_version = " STRING(FULLTEXT_FORMAT) ";"
+	"COMMIT;";
+
+/* The blocks of format 5 remain valid. Fact 5 is FULLTEXT_OLD_MAILBOX. */
+#define FORMAT_WITHOUT_TERMS 5
+static const char terms_migration[] =
+	"BEGIN IMMEDIATE;"
+	"ALTER TABLE block ADD COLUMN group_count INTEGER;"
+	"ALTER TABLE block ADD COLUMN group_width INTEGER;"
+	"ALTER TABLE block ADD COLUMN group_bytes INTEGER;"
+	SQL_BODY_TABLE
+	"INSERT INTO fact VALUES(5, 1);"
+	"PRAGMA user_version = 6;"
 	"COMMIT;";
 /* clang-format on */
 
@@ -88,6 +103,16 @@ static int make_tables(sqlite3 *db)
 	return rc != SQLITE_OK ? rc : sqlite3_exec(db, schema, NULL, NULL, NULL);
 }
 
+static int migrate_tables(sqlite3 *db)
+{
+	int64_t format = 0;
+	const int rc = fulltext_ask_number(db, "PRAGMA user_version", &format);
+
+	if (rc != SQLITE_OK || format != FORMAT_WITHOUT_TERMS)
+		return rc;
+	return sqlite3_exec(db, terms_migration, NULL, NULL, NULL);
+}
+
 /* Ours, of this format and with room for the hashes; made where there is nothing. */
 static enum fulltext_result check_format(sqlite3 *db, const char *path, bool may_write, struct fault *why)
 {
@@ -98,6 +123,8 @@ static enum fulltext_result check_format(sqlite3 *db, const char *path, bool may
 		rc = make_tables(db);
 	if (rc == SQLITE_OK)
 		rc = fulltext_ask_number(db, "PRAGMA application_id", &application);
+	if (rc == SQLITE_OK && may_write && application == FULLTEXT_APPLICATION)
+		rc = migrate_tables(db);
 	if (rc == SQLITE_OK)
 		rc = fulltext_ask_number(db, "PRAGMA user_version", &format);
 	if (rc == SQLITE_OK)

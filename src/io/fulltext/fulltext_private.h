@@ -7,16 +7,17 @@
 #include "fulltext.h"
 
 #define FULLTEXT_APPLICATION 0x52544658 /* "RTFX", PRAGMA application_id */
-#define FULLTEXT_FORMAT 5               /* PRAGMA user_version; it grows when mime_each_text() gives other texts */
+#define FULLTEXT_FORMAT 6               /* PRAGMA user_version; it grows when mime_each_text() gives other texts */
 #define FULLTEXT_PAGE 4096
 /* 640 GiB. Below this, a page that begins with a page number cannot be mistaken for a leaf (fulltext_vfs.c). */
 #define FULLTEXT_PAGES_MAX 167772159
 
 /* A block is stored in pieces with consecutive ids, so that any part of it can be read alone. A piece fills a page. */
 #define PIECE_SIZE 4040
-/* A block of this size gets no more messages. */
-#define BLOCK_FULL (512u << 10)
-/* No block is larger: it is less than BLOCK_FULL, and the filters of one fulltext_add(). */
+/* Blocks are merged up to this size. The terms that they share make the result smaller, so a block of half the size
+ * gets no more messages. */
+#define BLOCK_FULL (2u << 20)
+/* No block is larger. */
 #define BLOCK_MAX (16u << 20)
 
 /* A row of the table "block". It has the messages below UID NEXT that are in no earlier block of the mailbox. */
@@ -27,7 +28,8 @@ struct block_row {
 	int64_t piece; /* the id of the first one */
 };
 
-#define SQL_BLOCKS "SELECT mailbox, next, count, header_width, body_width, piece FROM block WHERE mailbox = ?1"
+#define SQL_BLOCK_COLUMNS "mailbox, next, count, header_width, body_width, piece, group_count, group_width, group_bytes"
+#define SQL_BLOCKS "SELECT " SQL_BLOCK_COLUMNS " FROM block WHERE mailbox = ?1"
 #define SQL_BLOCKS_AFTER SQL_BLOCKS " AND next > ?2 ORDER BY next"
 #define SQL_BLOCKS_BACKWARDS SQL_BLOCKS " ORDER BY next DESC"
 #define SQL_PIECES "SELECT id, owner, bits FROM piece WHERE id >= ?1 ORDER BY id"
@@ -47,6 +49,9 @@ enum statement {
 	S_PIECES,
 	S_ADD_PIECE,
 	S_DROP_PIECES,
+	S_BODY,
+	S_PUT_BODY,
+	S_DROP_BODY,
 	S_COUNT,
 };
 
@@ -85,6 +90,14 @@ int block_row_next(sqlite3_stmt *s, struct block_row *b_r);
 int64_t block_row_owner(const struct block_row *b);
 /* Append N bytes of B from OFFSET to TO. PIECES is the statement SQL_PIECES. */
 int block_row_read(sqlite3_stmt *pieces, const struct block_row *b, uint64_t offset, uint64_t n, struct buffer *to);
+/* Replace TO by the sections of B from FIRST to the one before END. */
+int block_row_sections(sqlite3_stmt *pieces, const struct block_row *b, enum block_section first,
+                       enum block_section end, struct buffer *to);
+
+/* fulltext_find.c: fulltext_find() with the statements SQL_BLOCKS_AFTER and SQL_PIECES. The result is SQLite's, and the
+ * caller resets BLOCKS. */
+int find_in_blocks(sqlite3_stmt *blocks, sqlite3_stmt *pieces, const struct fulltext_range *range,
+                   const struct fulltext_query *query, struct fulltext_hits *hits_r);
 
 /* fulltext_vfs.c: the layer's name; registered at the first call. NULL: it cannot be. */
 const char *fulltext_vfs(void);

@@ -26,6 +26,9 @@ int block_row_next(sqlite3_stmt *s, struct block_row *b_r)
 		.shape.count = (uint32_t)sqlite3_column_int64(s, 2),
 		.shape.width = { (uint32_t)sqlite3_column_int64(s, 3), (uint32_t)sqlite3_column_int64(s, 4) },
 		.piece = sqlite3_column_int64(s, 5),
+		.shape.has_terms = sqlite3_column_type(s, 6) != SQLITE_NULL,
+		.shape.groups = { (uint32_t)sqlite3_column_int64(s, 6), (uint32_t)sqlite3_column_int64(s, 7),
+		                  (uint32_t)sqlite3_column_int64(s, 8) },
 	};
 	if (b_r->next == 0 || b_r->shape.count == 0 || block_size(&b_r->shape) > BLOCK_MAX ||
 	    b_r->piece > INT64_MAX - BLOCK_MAX)
@@ -75,4 +78,13 @@ int block_row_read(sqlite3_stmt *pieces, const struct block_row *b, uint64_t off
 	}
 	(void)sqlite3_reset(pieces);
 	return rc;
+}
+
+int block_row_sections(sqlite3_stmt *pieces, const struct block_row *b, enum block_section first,
+                       enum block_section end, struct buffer *to)
+{
+	const uint64_t offset = block_offset(&b->shape, first);
+
+	buffer_clear(to);
+	return block_row_read(pieces, b, offset, block_offset(&b->shape, end) - offset, to);
 }

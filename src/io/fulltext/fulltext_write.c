@@ -1,57 +1,68 @@
-/* fulltext_write.c - adding and removing filters. Both replace a run of a mailbox's blocks by one block.
+/* fulltext_write.c - adding and removing messages. Both replace a run of a mailbox's blocks.
  *
  * New messages become a small block, which is cheap to write. The last blocks of a mailbox are merged in geometric
- * steps, so a mailbox has few of them, and a filter is rewritten about four times before its block is full. */
-#include <stdlib.h>
-#include <string.h>
-
-#include "alloc.h"
+ * steps, so a mailbox has few of them, and an entry is rewritten about four times before its block is full. */
 #include "fulltext_private.h"
 
 /* A block is merged with those after it when together they have this many times its size. */
 #define MERGE_FACTOR 6
 #define RUN_MAX 128
-/* fulltext_prune() treats neighbours together up to this size. */
-#define RUN_BYTES (2 * BLOCK_FULL)
+/* Entries that would make a larger block are divided. */
+#define SPLIT_BYTES (2 * BLOCK_FULL)
 
 /* Consecutive blocks of a mailbox, in the order of their UIDs, and what has been read of them. */
 struct block_run {
 	struct block_row rows[RUN_MAX];
 	size_t row_count;
-	struct filter_entry *entries; /* owned; their filters are in BITS */
-	size_t count;
-	struct buffer bits;
+	struct entry_set set;
 };
 
-static void clear_run(struct block_run *run)
+static bool load_block(struct fulltext *f, const struct block_row *b, struct entry_set *set)
 {
-	free(run->entries);
-	run->entries = NULL;
-	run->count = 0;
-	buffer_fini(&run->bits);
+	struct buffer block = { 0 };
+	int rc = block_row_sections(f->s[S_PIECES], b, BLOCK_LIST, BLOCK_END, &block);
+
+	if (rc == SQLITE_OK && !block_decode(&b->shape, buffer_bytes(&block), set))
+		rc = SQLITE_CORRUPT;
+	buffer_fini(&block);
+	return fulltext_check(f, rc);
 }
 
-static struct filter_entry *add_entries(struct block_run *run, size_t count)
+/* Like load_block(), without the filters and the terms. */
+static bool load_list(struct fulltext *f, const struct block_row *b, struct entry_set *set)
 {
-	run->entries = must_realloc(run->entries, run->count + count, sizeof(*run->entries));
-	run->count += count;
-	return run->entries + run->count - count;
+	struct filter_entry *entries = entry_set_extend(set, b->shape.count);
+	struct buffer bytes = { 0 };
+	int rc = block_row_sections(f->s[S_PIECES], b, BLOCK_LIST, BLOCK_HEADER_SLICES, &bytes);
+
+	if (rc == SQLITE_OK && !block_decode_list(&b->shape, buffer_bytes(&bytes), entries))
+		rc = SQLITE_CORRUPT;
+	if (rc == SQLITE_OK)
+		rc = block_row_sections(f->s[S_PIECES], b, BLOCK_BODIES, BLOCK_END, &bytes);
+	if (rc == SQLITE_OK)
+		block_decode_bodies(buffer_bytes(&bytes), entries);
+	buffer_fini(&bytes);
+	return fulltext_check(f, rc);
 }
 
-/* Read the entries of the run's blocks. Their filters are only read WITH_FILTERS. */
-static bool load_run(struct fulltext *f, struct block_run *run, bool with_filters)
-{
-	for (const struct block_row *b = run->rows; b < run->rows + run->row_count; b++) {
-		const size_t start = run->bits.n;
-		const uint64_t n = with_filters ? block_size(&b->shape) : block_list_size(&b->shape);
+typedef bool block_loader_fn(struct fulltext *f, const struct block_row *b, struct entry_set *set);
 
-		if (!fulltext_check(f, block_row_read(f->s[S_PIECES], b, 0, n, &run->bits)))
+static bool load_run(struct fulltext *f, struct block_run *run, block_loader_fn *load)
+{
+	entry_set_fini(&run->set);
+	for (size_t i = 0; i < run->row_count; i++) {
+		if (!load(f, &run->rows[i], &run->set))
 			return false;
-		if (!block_decode(&b->shape, bytes_from(buffer_bytes(&run->bits), start), start,
-		                  add_entries(run, b->shape.count)))
-			return fulltext_check(f, SQLITE_CORRUPT);
 	}
 	return true;
+}
+
+/* Run S_PUT_BODY or S_DROP_BODY for E. */
+static bool change_body_row(struct fulltext *f, enum statement which, uint64_t mailbox, const struct filter_entry *e)
+{
+	if (e->body == 0 || !entry_has_index(e))
+		return true;
+	return fulltext_run(f, which, (int64_t[]){ (int64_t)e->body, (int64_t)mailbox, e->uid }, 3, NULL);
 }
 
 static bool drop_block(struct fulltext *f, const struct block_row *b)
@@ -79,22 +90,44 @@ static bool write_pieces(struct fulltext *f, struct block_row *b, struct bytes b
 	return true;
 }
 
-static bool write_block(struct fulltext *f, uint64_t mailbox, const struct block_run *run)
+static bool write_block(struct fulltext *f, struct block_row *b, struct bytes block)
 {
-	struct block_row b = { mailbox, run->entries[run->count - 1].uid + 1, block_shape_of(run->entries, run->count),
-		               0 };
-	struct buffer block = { 0 };
-	bool ok;
+	const struct block_shape *s = &b->shape;
+	const bool ok = write_pieces(f, b, block);
 
-	block_encode(run->entries, run->count, buffer_bytes(&run->bits), &block);
-	f->facts[FULLTEXT_TEXTS] += run->count;
-	f->changed += block.n;
-	ok = write_pieces(f, &b, buffer_bytes(&block)) &&
-	     fulltext_run(f, S_ADD_BLOCK,
-	                  (int64_t[]){ (int64_t)mailbox, b.next, b.shape.count, b.shape.width[FILTER_HEADER],
-	                               b.shape.width[FILTER_BODY], b.piece },
-	                  6, NULL);
 	(void)sqlite3_clear_bindings(f->s[S_ADD_PIECE]);
+	if (!ok)
+		return false;
+	f->facts[FULLTEXT_TEXTS] += s->count;
+	f->changed += block.n;
+	return fulltext_run(f, S_ADD_BLOCK,
+	                    (int64_t[]){ (int64_t)b->mailbox, b->next, s->count, s->width[FILTER_HEADER],
+	                                 s->width[FILTER_BODY], b->piece, s->groups.count, s->groups.width,
+	                                 s->groups.bytes },
+	                    9, NULL);
+}
+
+/* Write the entries of SET as one block, or as several if that would be too large. */
+static bool write_entries(struct fulltext *f, uint64_t mailbox, const struct entry_set *set)
+{
+	struct buffer block = { 0 };
+	size_t count = set->count;
+	bool ok = true;
+
+	for (size_t done = 0; ok && done < set->count;) {
+		struct block_row b = { .mailbox = mailbox };
+
+		count = count < set->count - done ? count : set->count - done;
+		buffer_clear(&block);
+		b.shape = block_encode(set, set->entries + done, count, &block);
+		if (block.n > SPLIT_BYTES && count > 1) {
+			count = (count + 1) / 2;
+			continue;
+		}
+		done += count;
+		b.next = set->entries[done - 1].uid + 1;
+		ok = write_block(f, &b, buffer_bytes(&block));
+	}
 	buffer_fini(&block);
 	return ok;
 }
@@ -106,7 +139,7 @@ static bool replace_run(struct fulltext *f, uint64_t mailbox, const struct block
 		if (!drop_block(f, &run->rows[i]))
 			return false;
 	}
-	return run->count == 0 || write_block(f, mailbox, run);
+	return write_entries(f, mailbox, &run->set);
 }
 
 /* The last blocks of MAILBOX that are to be merged with a new one of SIZE bytes. */
@@ -122,7 +155,7 @@ static bool choose_tail(struct fulltext *f, uint64_t mailbox, uint64_t size, str
 		const int rc = block_row_next(s, &tail[n]);
 		uint64_t own;
 
-		if (!fulltext_check(f, rc) || rc != SQLITE_ROW || (own = block_size(&tail[n].shape)) >= BLOCK_FULL)
+		if (!fulltext_check(f, rc) || rc != SQLITE_ROW || (own = block_size(&tail[n].shape)) >= BLOCK_FULL / 2)
 			break;
 		size += own;
 		n++;
@@ -135,31 +168,41 @@ static bool choose_tail(struct fulltext *f, uint64_t mailbox, uint64_t size, str
 	return f->result == FULLTEXT_OK;
 }
 
-bool fulltext_add(struct fulltext *f, uint64_t mailbox, const struct filter_entry *entries, size_t count,
-                  struct bytes bits)
+static bool merge_into_run(struct fulltext *f, uint64_t mailbox, struct block_run *run, const struct entry_set *added)
 {
-	const struct block_shape shape = block_shape_of(entries, count);
+	struct entry_copier copier = { .from = added, .to = &run->set };
+	struct filter_entry *copies;
+
+	if (!load_run(f, run, load_block))
+		return false;
+	copies = entry_set_extend(&run->set, added->count);
+	for (size_t i = 0; i < added->count; i++)
+		copies[i] = entry_copy_of(&copier, &added->entries[i]);
+	entry_copier_fini(&copier);
+	return replace_run(f, mailbox, run);
+}
+
+bool fulltext_add(struct fulltext *f, uint64_t mailbox, const struct entry_set *added)
+{
 	struct block_run run = { 0 };
 	bool ok;
 
-	if (count == 0)
+	if (added->count == 0)
 		return f->result == FULLTEXT_OK;
-	ok = choose_tail(f, mailbox, block_size(&shape), &run) && load_run(f, &run, true);
-	if (ok) {
-		struct filter_entry *added = memcpy(add_entries(&run, count), entries, count * sizeof(*entries));
-
-		for (size_t i = 0; i < count; i++) {
-			added[i].at[FILTER_HEADER] += (uint32_t)run.bits.n;
-			added[i].at[FILTER_BODY] += (uint32_t)run.bits.n;
-		}
-		buffer_add(&run.bits, bits);
-		ok = replace_run(f, mailbox, &run);
+	for (size_t i = 0; i < added->count; i++) {
+		if (!change_body_row(f, S_PUT_BODY, mailbox, &added->entries[i]))
+			return false;
 	}
-	clear_run(&run);
+	if (!choose_tail(f, mailbox, entry_set_size(added), &run))
+		return false;
+	if (run.row_count == 0)
+		return write_entries(f, mailbox, added);
+	ok = merge_into_run(f, mailbox, &run, added);
+	entry_set_fini(&run.set);
 	return ok;
 }
 
-/* The blocks of MAILBOX after the one that ends at POSITION: one, and more while they fit into RUN_BYTES. */
+/* The blocks of MAILBOX after the one that ends at POSITION: one, and more while they fit into BLOCK_FULL. */
 static bool choose_run(struct fulltext *f, uint64_t mailbox, uint32_t *position, struct block_run *run)
 {
 	sqlite3_stmt *s = f->s[S_BLOCKS_AFTER];
@@ -169,7 +212,7 @@ static bool choose_run(struct fulltext *f, uint64_t mailbox, uint32_t *position,
 	while (fulltext_check(f, rc) && run->row_count < RUN_MAX &&
 	       (rc = block_row_next(s, &run->rows[run->row_count])) == SQLITE_ROW) {
 		size += block_size(&run->rows[run->row_count].shape);
-		if (run->row_count > 0 && size > RUN_BYTES)
+		if (run->row_count > 0 && size > BLOCK_FULL)
 			break;
 		*position = run->rows[run->row_count++].next;
 	}
@@ -181,39 +224,50 @@ static bool choose_run(struct fulltext *f, uint64_t mailbox, uint32_t *position,
 }
 
 /* Returns whether any entry was removed. */
-static bool remove_gone(struct block_run *run, fulltext_keep_fn *keep, void *arg)
+static bool remove_gone(struct fulltext *f, uint64_t mailbox, struct entry_set *set, fulltext_keep_fn *keep, void *arg)
 {
-	const size_t before = run->count;
+	const size_t before = set->count;
 
-	run->count = 0;
+	set->count = 0;
 	for (size_t i = 0; i < before; i++) {
-		if (keep(arg, run->entries[i].uid))
-			run->entries[run->count++] = run->entries[i];
+		if (keep(arg, set->entries[i].uid))
+			set->entries[set->count++] = set->entries[i];
+		else
+			(void)change_body_row(f, S_DROP_BODY, mailbox, &set->entries[i]);
 	}
-	return run->count < before;
+	return set->count < before;
+}
+
+static bool prune_run(struct fulltext *f, uint64_t mailbox, struct block_run *run, bool merges, fulltext_keep_fn *keep,
+                      void *arg)
+{
+	bool has_lost;
+
+	if (!load_run(f, run, load_list))
+		return false;
+	has_lost = remove_gone(f, mailbox, &run->set, keep, arg);
+	if (!has_lost && (!merges || run->row_count <= 1))
+		return true;
+	if (run->set.count > 0) {
+		if (!load_run(f, run, load_block))
+			return false;
+		(void)remove_gone(f, mailbox, &run->set, keep, arg);
+	}
+	return replace_run(f, mailbox, run);
 }
 
 bool fulltext_prune(struct fulltext *f, uint64_t mailbox, uint32_t *position, bool merges, fulltext_keep_fn *keep,
                     void *arg)
 {
 	struct block_run run = { 0 };
-	bool ok = choose_run(f, mailbox, position, &run) && load_run(f, &run, false);
+	const bool ok = choose_run(f, mailbox, position, &run) && prune_run(f, mailbox, &run, merges, keep, arg);
 
-	if (ok && (remove_gone(&run, keep, arg) || (merges && run.row_count > 1))) {
-		if (run.count > 0) {
-			clear_run(&run);
-			ok = load_run(f, &run, true);
-			if (ok)
-				(void)remove_gone(&run, keep, arg);
-		}
-		ok = ok && replace_run(f, mailbox, &run);
-	}
-	clear_run(&run);
+	entry_set_fini(&run.set);
 	return ok;
 }
 
-bool fulltext_list_deferred(struct fulltext *f, uint64_t mailbox, uint32_t first, uint32_t last,
-                            struct filter_entry *entries, size_t *count_r)
+bool fulltext_list_deferred(struct fulltext *f, uint64_t mailbox, uint32_t first, uint32_t last, uint32_t *uids,
+                            size_t *count_r)
 {
 	bool ok = true;
 
@@ -221,75 +275,93 @@ bool fulltext_list_deferred(struct fulltext *f, uint64_t mailbox, uint32_t first
 	for (uint32_t position = first; ok && position != 0 && position <= last && *count_r < FULLTEXT_ADD_MAX;) {
 		struct block_run run = { 0 };
 
-		ok = choose_run(f, mailbox, &position, &run) && load_run(f, &run, false);
-		for (size_t i = 0; ok && i < run.count && *count_r < FULLTEXT_ADD_MAX; i++) {
-			const struct filter_entry *e = &run.entries[i];
+		ok = choose_run(f, mailbox, &position, &run) && load_run(f, &run, load_list);
+		for (size_t i = 0; ok && i < run.set.count && *count_r < FULLTEXT_ADD_MAX; i++) {
+			const struct filter_entry *e = &run.set.entries[i];
 
-			if (e->uid >= first && e->uid <= last && e->width[FILTER_BODY] == 0 &&
-			    e->seed == FULLTEXT_DEFERRED_SEED)
-				entries[(*count_r)++].uid = e->uid;
+			if (e->uid >= first && e->uid <= last && entry_is_deferred(e))
+				uids[(*count_r)++] = e->uid;
 		}
-		clear_run(&run);
+		entry_set_fini(&run.set);
 	}
 	return ok;
 }
 
-/* Like replace_run(), for a run that has grown: it becomes as many blocks as it fills. */
-static bool split_run(struct fulltext *f, uint64_t mailbox, const struct block_run *run)
+static void substitute_entries(struct fulltext *f, uint64_t mailbox, struct entry_set *set,
+                               const struct entry_set *newer)
 {
-	struct block_run part = *run;
-	uint64_t size = 0;
+	struct entry_copier copier = { .from = newer, .to = set };
+	const struct filter_entry *n = newer->entries, *end = n + newer->count;
 
-	part.count = 0;
-	for (size_t i = 0; i < run->count; i++) {
-		const struct block_shape shape = block_shape_of(&run->entries[i], 1);
-
-		part.count++;
-		size += block_size(&shape);
-		if (size < BLOCK_FULL && i + 1 < run->count)
+	for (struct filter_entry *e = set->entries; e < set->entries + set->count; e++) {
+		while (n < end && n->uid < e->uid)
+			n++;
+		if (n == end || n->uid != e->uid)
 			continue;
-		if (!replace_run(f, mailbox, &part))
-			return false;
-		part.entries += part.count;
-		size = part.count = part.row_count = 0;
+		if (entry_has_index(n) || !entry_has_index(e))
+			*e = entry_copy_of(&copier, n);
+		else if (e->body == 0)
+			e->body = n->body;
+		(void)change_body_row(f, S_PUT_BODY, mailbox, e);
 	}
-	return true;
+	entry_copier_fini(&copier);
 }
 
-static void substitute_entries(struct block_run *run, const struct filter_entry *entries, size_t count,
-                               struct bytes bits)
-{
-	for (size_t i = 0, k = 0; i < run->count; i++) {
-		struct filter_entry *e = &run->entries[i];
-
-		while (k < count && entries[k].uid < e->uid)
-			k++;
-		if (k == count || entries[k].uid != e->uid)
-			continue;
-		*e = entries[k];
-		e->at[FILTER_HEADER] += (uint32_t)run->bits.n;
-		e->at[FILTER_BODY] += (uint32_t)run->bits.n;
-	}
-	buffer_add(&run->bits, bits);
-}
-
-bool fulltext_replace(struct fulltext *f, uint64_t mailbox, const struct filter_entry *entries, size_t count,
-                      struct bytes bits)
+bool fulltext_replace(struct fulltext *f, uint64_t mailbox, const struct entry_set *newer)
 {
 	bool ok = f->result == FULLTEXT_OK;
 
-	for (size_t i = 0; ok && i < count;) {
+	for (size_t i = 0; ok && i < newer->count;) {
 		struct block_run run = { 0 };
-		uint32_t position = entries[i].uid;
+		uint32_t position = newer->entries[i].uid;
 
-		ok = choose_run(f, mailbox, &position, &run) && load_run(f, &run, true);
+		ok = choose_run(f, mailbox, &position, &run) && load_run(f, &run, load_block);
 		if (ok) {
-			substitute_entries(&run, entries + i, count - i, bits);
-			ok = split_run(f, mailbox, &run);
+			substitute_entries(f, mailbox, &run.set, newer);
+			ok = replace_run(f, mailbox, &run);
 		}
-		clear_run(&run);
-		while (i < count && (position == 0 || entries[i].uid < position))
+		entry_set_fini(&run.set);
+		while (i < newer->count && (position == 0 || newer->entries[i].uid < position))
 			i++;
 	}
 	return ok;
+}
+
+/* The block of MAILBOX that has UID. B_R has no messages if there is none. */
+static bool find_block(struct fulltext *f, uint64_t mailbox, uint32_t uid, struct block_row *b_r)
+{
+	sqlite3_stmt *s = f->s[S_BLOCKS_AFTER];
+	int rc = fulltext_bind(s, (int64_t[]){ (int64_t)mailbox, uid }, 2);
+
+	*b_r = (struct block_row){ 0 };
+	if (rc == SQLITE_OK)
+		rc = block_row_next(s, b_r);
+	(void)fulltext_check(f, rc);
+	(void)sqlite3_reset(s);
+	return f->result == FULLTEXT_OK;
+}
+
+bool fulltext_locate(struct fulltext *f, uint64_t body, struct fulltext_place *place_r)
+{
+	struct block_row b;
+	int64_t row[2];
+
+	*place_r = (struct fulltext_place){ 0 };
+	if (!fulltext_run(f, S_BODY, (int64_t[]){ (int64_t)body }, 1, row))
+		return false;
+	if (row[0] == 0)
+		return true;
+	if (!find_block(f, (uint64_t)row[0], (uint32_t)row[1], &b))
+		return false;
+	*place_r = (struct fulltext_place){ b.mailbox, (uint32_t)row[1], b.next, block_size(&b.shape) };
+	return true;
+}
+
+bool fulltext_load(struct fulltext *f, const struct fulltext_place *place, struct entry_set *set)
+{
+	struct block_row b;
+
+	if (!find_block(f, place->mailbox, place->uid, &b))
+		return false;
+	return b.shape.count == 0 || load_block(f, &b, set);
 }

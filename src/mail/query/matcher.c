@@ -362,6 +362,8 @@ static bool has_string(struct matcher *m, struct string_term *s)
 {
 	if (m->stop != MATCH_NO || matcher_excludes(m, s, m->candidate->message))
 		return false;
+	if (matcher_confirms(m, s, m->candidate->message))
+		return true;
 	if (s->attempt != m->attempt) {
 		if (s->key->type != SEARCH_ANNOTATION && !matcher_has_summary(m))
 			return false;

@@ -177,7 +177,7 @@ void matcher_offload(struct matcher *m, struct string_term *first, const struct 
 	};
 	for (struct string_term *s = first; s != NULL && j->count < KEYS_PER_JOB; s = s->next) {
 		if (s->key->type == SEARCH_ANNOTATION || s->attempt == m->attempt || (body->id == 0 && !s->is_kept) ||
-		    matcher_excludes(m, s, m->candidate->message))
+		    matcher_excludes(m, s, m->candidate->message) || matcher_confirms(m, s, m->candidate->message))
 			continue;
 		j->keys[j->count++] = (struct offloaded_key){
 			.term = s,

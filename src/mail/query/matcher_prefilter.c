@@ -1,5 +1,5 @@
-/* matcher_prefilter.c - asks the full-text index, on a pool thread, which messages of a mailbox may contain the strings
- * of a filter. The other messages need not be read. Where the index has no answer, no message is excluded. */
+/* matcher_prefilter.c - asks the full-text index, on a pool thread, which messages of a mailbox contain the strings of
+ * a filter. Only those that it can neither confirm nor exclude have to be read. */
 #include "matcher_private.h"
 
 #include <stdlib.h>
@@ -7,11 +7,10 @@
 #include "alloc.h"
 #include "indexer.h"
 #include "mail_user.h"
-#include "mime_loose.h"
 #include "uid_block.h"
 
-/* This many messages can be searched in the time that a lookup takes. */
-#define MESSAGES_MIN 200
+/* This many small messages can be searched in the time that a lookup takes. */
+#define MESSAGES_MIN 20
 /* The same for header fields that are in the summaries, of which so many take as few disk reads as a lookup. */
 #define SUMMARIES_MIN 2000
 /* Further strings are searched without the index. */
@@ -46,18 +45,28 @@ static void looked_up(struct client *c, void *arg)
 
 	for (size_t i = 0; i < j->count; i++) {
 		if (m == NULL) {
-			free(j->keys[i].hits.uids);
+			fulltext_hits_fini(&j->keys[i].hits);
 			continue;
 		}
-		j->terms[i]->has_candidates = j->next > 0 && j->keys[i].is_known;
-		j->terms[i]->candidates = j->keys[i].hits.uids;
-		j->terms[i]->candidate_count = j->keys[i].hits.count;
+		j->terms[i]->has_candidates = j->next > 0;
+		j->terms[i]->candidates = j->keys[i].hits;
 		j->terms[i]->cursor = 0;
 	}
 	if (m != NULL)
 		m->indexed = j->next;
 	arena_fini(&j->arena);
 	matcher_end_job(&j->job, c);
+}
+
+static struct fulltext_query index_query_of(const struct string_term *s, struct arena *a)
+{
+	const struct search_key *k = s->key;
+	const enum term_field field = k->type == SEARCH_HEADER ? term_field_named(k->field) : TERM_BODY;
+
+	return (struct fulltext_query){ .string = arena_copy(a, s->folded),
+		                        .is_loose = k->is_loose,
+		                        .field = field,
+		                        .in_header = k->type == SEARCH_TEXT || field == TERM_FIELDS };
 }
 
 void matcher_enter_mailbox(struct matcher *m, mailbox_id_t mailbox, const uint32_t *uids, size_t count)
@@ -71,19 +80,11 @@ void matcher_enter_mailbox(struct matcher *m, mailbox_id_t mailbox, const uint32
 		return;
 	j = must_calloc(1, sizeof(*j));
 	for (struct string_term *s = m->strings; s != NULL && j->count < KEYS_MAX; s = s->next) {
-		const enum search_type type = s->key->type;
-		struct buffer simplified = { 0 };
-
-		if (s->fuzzy != NULL || type == SEARCH_ANNOTATION || (s->is_kept && count < SUMMARIES_MIN))
+		if (s->fuzzy != NULL || s->key->type == SEARCH_ANNOTATION || (s->is_kept && count < SUMMARIES_MIN))
 			continue;
-		mime_simplify(s->folded, &simplified);
-		j->keys[j->count].key = arena_adopt(&j->arena, &simplified);
-		if (!fulltext_may_ask(j->keys[j->count].key))
-			continue;
-		j->terms[j->count] = s;
-		j->keys[j->count++].kinds = type == SEARCH_HEADER ? FULLTEXT_HEADER
-		                            : type == SEARCH_BODY ? FULLTEXT_BODY
-		                                                  : FULLTEXT_HEADER | FULLTEXT_BODY;
+		j->keys[j->count].query = index_query_of(s, &j->arena);
+		if (fulltext_may_ask(&j->keys[j->count].query))
+			j->terms[j->count++] = s;
 	}
 	if (j->count == 0) {
 		arena_fini(&j->arena);
@@ -92,7 +93,7 @@ void matcher_enter_mailbox(struct matcher *m, mailbox_id_t mailbox, const uint32
 	}
 	j->job.matcher = m;
 	j->indexer = indexer;
-	j->range = (struct fulltext_range){ untagged(mailbox), uids[0], uids[count - 1], count };
+	j->range = (struct fulltext_range){ untagged(mailbox), uids[0], uids[count - 1] };
 	m->job = &j->job;
 	client_work(m->user->client, look_up, looked_up, j);
 }
@@ -109,6 +110,8 @@ enum body_result matcher_find_body(struct matcher *m, struct body_handle *h_r)
 		if (m->read_uids.first == 0)
 			m->read_uids.first = c->message->uid;
 	}
+	if (c->message->uid < m->read_uids.first)
+		m->read_uids.first = c->message->uid;
 	if (m->consecutive_reads >= SCAN_MIN_READS)
 		h_r->access = BODY_DOWNLOAD;
 	return result;
@@ -129,8 +132,7 @@ void matcher_leave_mailbox(struct matcher *m)
 	if (m->read_uids.first != 0)
 		request_archive_filters(m);
 	for (struct string_term *s = m->strings; s != NULL; s = s->next) {
-		free(s->candidates);
-		s->candidates = NULL;
+		fulltext_hits_fini(&s->candidates);
 		s->has_candidates = false;
 	}
 	m->indexed = 0;
@@ -140,8 +142,8 @@ void matcher_leave_mailbox(struct matcher *m)
 /* The first UID from UID on that may contain the string. */
 static uint32_t next_candidate(const struct matcher *m, struct string_term *s, uint32_t uid)
 {
-	const uint32_t *uids = s->candidates;
-	const size_t count = s->candidate_count;
+	const uint32_t *uids = s->candidates.uids;
+	const size_t count = s->candidates.count;
 
 	if (!s->has_candidates || uid >= m->indexed)
 		return uid;
@@ -156,7 +158,14 @@ bool matcher_excludes(const struct matcher *m, struct string_term *s, const stru
 	return next_candidate(m, s, msg->uid) != msg->uid;
 }
 
-/* The same for a list of terms, of which all or only one must match. */
+bool matcher_confirms(const struct matcher *m, struct string_term *s, const struct message *msg)
+{
+	if (!s->has_candidates || msg->uid >= m->indexed || matcher_excludes(m, s, msg))
+		return false;
+	return s->candidates.is_certain[s->cursor];
+}
+
+/* Like next_candidate(), for a list of terms, of which all or only one must match. */
 static uint32_t next_possible(struct matcher *m, const struct term *t, bool needs_all, uint32_t uid)
 {
 	uint32_t bound = needs_all ? uid : UINT32_MAX;

@@ -7,6 +7,7 @@
 #include "body_reader.h"
 #include "clock.h"
 #include "email_id.h"
+#include "fulltext.h"
 #include "matcher.h"
 #include "prefetcher.h"
 
@@ -28,9 +29,8 @@ struct string_term {
 
 	/* From the full-text index: the messages below UID matcher->indexed that may contain the string. */
 	bool has_candidates;
-	uint32_t *candidates; /* owned; their UIDs, ascending */
-	size_t candidate_count;
-	size_t cursor; /* the position of the last UID that was looked up */
+	struct fulltext_hits candidates; /* owned */
+	size_t cursor;                   /* the position of the last UID that was looked up */
 };
 
 struct term {
@@ -114,6 +114,8 @@ uint8_t matcher_score(const struct matcher *m);
 
 /* Whether the full-text index has shown that MSG does not contain the string. */
 bool matcher_excludes(const struct matcher *m, struct string_term *s, const struct message *msg);
+/* Whether it has shown that MSG contains the string. */
+bool matcher_confirms(const struct matcher *m, struct string_term *s, const struct message *msg);
 /* The full-text index has shown that no message from UID on matches, up to the UID that is returned. */
 uint32_t matcher_next_possible(struct matcher *m, uint32_t uid);
 /* The score of TEXT, which is a header for SEARCH_HEADER and a message otherwise. FUZZY may be NULL. Any thread. */

@@ -149,6 +149,8 @@ enum mime_text_what { MIME_TEXT_ASCII = 1 << 0, MIME_TEXT_HEADER = 1 << 1 };
 typedef bool mime_text_fn(void *arg, struct bytes text, unsigned what);
 bool mime_each_text(struct bytes message, const struct mime_limits *limits, bool with_headers, mime_text_fn *fn,
                     void *arg);
+/* The same for the texts that a search of one header field looks at. */
+bool mime_field_text(struct bytes name, struct bytes body, mime_text_fn *fn, void *arg);
 /* Matching more or less (RFC 6203), see mime_fuzzy.c. The folded KEY made ready, in A; then how well it is matched: 1
  * to 100, 0 not at all. One thread at a time. */
 struct mime_fuzzy;

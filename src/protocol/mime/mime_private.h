@@ -31,9 +31,6 @@ struct charset charset_of(struct bytes label);
 void charset_fold(struct bytes utf8, struct buffer *to);
 bool charset_is_invisible(int32_t c);
 
-/* mime_text.c: FN for the body of one field NAME, as mime_each_text() does. */
-bool mime_field_text(struct bytes name, struct bytes body, mime_text_fn *fn, void *arg);
-
 struct mime_sought {
 	struct bytes key;  /* folded */
 	struct bytes word; /* its longest: a text without it need not be squeezed */

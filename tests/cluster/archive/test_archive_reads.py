@@ -15,6 +15,7 @@ from managesieve import install
 from pop3 import Pop3
 from roost import metric, reload, status, wait_for
 from s3 import reads_mail
+from tools import run
 
 MEGABYTE = 1 << 20
 FOLDERS = {"One": (4, 1_200_000), "Forwards": (60, 50_000), "Backwards": (100, 50_000), "Down": (3, 0), "Hang": (2, 0), "Seen": (520, 0),
@@ -214,7 +215,7 @@ def test_a_hanging_bucket_delays_no_recent_mail(w, c):
     assert len(reads(w)) == 1
 
 
-def test_copies_are_indexed_only_after_a_search(w, c):
+def test_copies_keep_their_index_and_a_rebuilt_one_waits_for_a_search(w, c):
     master, _ = w.roles()
 
     def uses_of_archive():
@@ -225,6 +226,11 @@ def test_copies_are_indexed_only_after_a_search(w, c):
     for command in ("CREATE Searched", "SELECT Search", "COPY 1:* Searched", "SELECT Searched"):
         must(c, command)
     wait_for(lambda: all(status(member)["search_lag"] == 0 for member in w.pair), "the indexers have seen the copies")
+    assert not reads(w) and uses_of_archive() < 10
+    w.s3.requests.clear()
+    built = master.text().count("search.index.current")
+    run("reindex", "-C", master.config)
+    wait_for(lambda: status(master) and master.text().count("search.index.current") > built, "the index is rebuilt")
     assert not reads(w)
     assert uses_of_archive() > 500
     wait_for(lambda: uses_of_archive() < 10, "the copies are indexed", pause=0.3)

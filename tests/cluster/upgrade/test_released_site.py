@@ -24,7 +24,7 @@ from registry import connect, wait_for_wall
 from released_cluster import with_shared_folders_subscribed
 from released_imports import NAMES, SWITCHED, UNSWITCHED, Imports
 from released_site import LEDGER_USER, ORIGINAL_DIR, ORIGINAL_HOST, USERS, ReleasedSite
-from roost import ROOT, wait_for
+from roost import ROOT, metric, wait_for
 from tools import dump, roost, write_admin_config
 
 ONLY_0_4_0 = pytest.mark.parametrize("stored", ["0.4.0"], indirect=True)
@@ -83,6 +83,29 @@ def test_indexes_are_rebuilt(stored):
     for member in m.members.values():
         roost("rebuild", member)
     assert m.start().seen_by_users() == shown["users"]
+
+
+@SINCE_0_5_0
+def test_the_search_index_is_converted_without_the_archive(stored):
+    def search_all():
+        with m.client("bob") as bob:
+            return [(bob.mail.imap(f"EXAMINE {folder}"), bob.mail.imap(f"SEARCH {key}"))[1]
+                    for folder in ("INBOX", "Old") for key in ("BODY e", "BODY the", "BODY and", "BODY qqqq", "TEXT number")]
+
+    m, _ = stored
+    for member in m.members.values():
+        member.values["log_level"] = "info"
+    m.start()
+    for member in m.members.values():
+        wait_for(lambda: "search.index.converted" in member.text(), "the index has its terms")
+        assert "search.index.anew" not in member.text() and metric(member, "roost_archive_cache_hits_total") == 0
+    converted = search_all()
+    assert metric(m.second, "roost_search_answered_total") > 0 and any(answer != ["* SEARCH"] for answer in converted)
+    m.second.stop()
+    m.second.values["search_index"] = "no"
+    m.second.start()
+    m.wait_until_ready()
+    assert search_all() == converted
 
 
 @pytest.mark.older_layout("0.3.0")

@@ -16,6 +16,7 @@
 #include "file.h"
 #include "fulltext.h"
 #include "fulltext_private.h"
+#include "mime_loose.h"
 
 #define TEXTS 300
 #define MARKED 4000
@@ -53,9 +54,18 @@ static int remove_dir(void **state)
 /* Few different characters, of one to four bytes, so that strings are often there. */
 static void random_text(struct buffer *to, size_t characters)
 {
-	static const char *const alphabet[] = {
-		"a", "b", "@", "7", "\n", "\xc3\xa9", "\xe3\x81\x82", "\xf0\x9f\x90\xa6", "\x01"
-	};
+	static const char *const alphabet[] = { "a",
+		                                "b",
+		                                "@",
+		                                "7",
+		                                " ",
+		                                "-",
+		                                "\xcc\x81",
+		                                "\xe2\x80\x99",
+		                                "\xe3\x81\x82",
+		                                "\xf0\x9f\x90\xa6",
+		                                "\x01",
+		                                "abababab7abababab7abababab7" };
 
 	buffer_clear(to);
 	for (size_t i = 0; i < characters; i++)
@@ -80,30 +90,46 @@ static struct fulltext_reader *open_reader(void)
 	return r;
 }
 
+/* The position of UID, or their count. */
+static size_t position_of(const struct fulltext_hits *hits, uint32_t uid)
+{
+	size_t i = 0;
+
+	for (; i < hits->count && hits->uids[i] != uid; i++)
+		assert_true(i == 0 || hits->uids[i - 1] < hits->uids[i]);
+	return i;
+}
+
 static bool is_among(const struct fulltext_hits *hits, uint32_t uid)
 {
-	for (size_t i = 0; i < hits->count; i++) {
-		assert_true(i == 0 || hits->uids[i - 1] < hits->uids[i]);
-		if (hits->uids[i] == uid)
-			return true;
-	}
-	return false;
+	return position_of(hits, uid) < hits->count;
+}
+
+static bool is_certain(const struct fulltext_hits *hits, uint32_t uid)
+{
+	return is_among(hits, uid) && hits->is_certain[position_of(hits, uid)];
 }
 
 static struct filter_maker *maker;
+static struct index_maker *indexes;
 
-static void add(struct fulltext *f, uint64_t mailbox, uint32_t uid, struct bytes header, struct bytes body)
+/* The id of its body is its UID. */
+static void add_to_set(struct entry_set *set, uint32_t uid, struct bytes subject, struct bytes body)
 {
-	struct filter_entry e = { .uid = uid, .seed = (uint8_t)uid };
-	struct buffer bits = { 0 };
+	index_maker_begin(indexes, set);
+	index_maker_add_header(indexes, subject, false);
+	index_maker_add_value(indexes, TERM_SUBJECT, subject, false);
+	index_maker_add_body(indexes, body, false);
+	(void)index_maker_finish(indexes, uid, uid);
+}
 
-	for (size_t part = 0; part < FILTER_PARTS; part++) {
-		filter_add_text(maker, part == FILTER_HEADER ? header : body);
-		e.at[part] = (uint32_t)bits.n;
-		e.stride[part] = e.width[part] = filter_finish(maker, e.seed, 1, &bits);
-	}
-	assert_true(fulltext_add(f, mailbox, &e, 1, buffer_bytes(&bits)));
-	buffer_fini(&bits);
+static void add(struct fulltext *f, uint64_t mailbox, uint32_t uid, struct bytes subject, struct bytes body)
+{
+	struct entry_set set = { 0 };
+
+	add_to_set(&set, uid, subject, body);
+	assert_true(fulltext_add(f, mailbox, &set));
+	entry_set_fini(&set);
 }
 
 static void end(struct fulltext *f, bool is_kept)
@@ -129,57 +155,95 @@ static uint64_t prune(struct fulltext *f, uint64_t mailbox, bool merges, bool *i
 	return fulltext_changed(f);
 }
 
-static struct fulltext_hits find(struct fulltext_reader *r, struct fulltext_range range, unsigned kinds,
-                                 struct bytes key)
+static struct fulltext_hits find(struct fulltext_reader *r, struct fulltext_range range, struct fulltext_query q)
 {
 	struct fulltext_hits hits;
 	struct fault why;
 
-	assert_int_equal(fulltext_find(r, &range, kinds, key, &hits, &why), FULLTEXT_OK);
+	assert_int_equal(fulltext_find(r, &range, &q, &hits, &why), FULLTEXT_OK);
 	return hits;
 }
 
-static bool contains(const struct buffer *text, const struct buffer *key)
+static struct fulltext_query in_body(struct bytes string)
 {
-	return bytes_search(buffer_bytes(text), buffer_bytes(key)) < text->n;
+	return (struct fulltext_query){ .string = string, .field = TERM_BODY };
 }
 
-/* Message UID is in mailbox 1 or 2, by turns. */
-static void check_random_search(struct fulltext_reader *r, struct buffer texts[][FILTER_PARTS], const bool *is_gone)
+static bool contains(const struct buffer *text, const struct fulltext_query *q)
 {
-	const struct fulltext_range range = { 1 + below(2), 1 + below(TEXTS / 2), TEXTS - below(TEXTS / 2), TEXTS };
-	const unsigned kinds = 1 + below(3);
-	struct buffer key = { 0 };
-	struct fulltext_hits hits;
+	struct buffer squeezed = { 0 };
+	bool has;
 
-	do
-		random_text(&key, 2 + below(4));
-	while (!fulltext_may_ask(buffer_bytes(&key)));
-	hits = find(r, range, kinds, buffer_bytes(&key));
+	if (q->is_loose)
+		return mime_loose_contains(buffer_bytes(text), q->string);
+	buffer_add(&squeezed, buffer_bytes(text));
+	mime_squeeze(&squeezed, 0);
+	has = bytes_search(buffer_bytes(&squeezed), q->string) < squeezed.n;
+	buffer_fini(&squeezed);
+	return has;
+}
+
+static struct fulltext_query random_query(struct buffer *key)
+{
+	static const struct fulltext_query kinds[] = { { .field = TERM_BODY },
+		                                       { .field = TERM_BODY, .in_header = true },
+		                                       { .field = TERM_SUBJECT },
+		                                       { .field = TERM_FIELDS, .in_header = true } };
+	struct fulltext_query q = kinds[below(4)];
+	struct buffer typed = { 0 };
+
+	q.is_loose = below(2) == 0;
+	do {
+		random_text(&typed, 1 + below(4));
+		buffer_clear(key);
+		if (q.is_loose)
+			mime_loose_key(buffer_bytes(&typed), key);
+		else
+			assert_true(mime_fold_key(buffer_bytes(&typed), BYTES_NONE, key));
+		q.string = buffer_bytes(key);
+	} while (!fulltext_may_ask(&q));
+	buffer_fini(&typed);
+	return q;
+}
+
+/* Message UID is in mailbox 1 or 2, by turns. Returns the number of certain hits. */
+static size_t check_random_search(struct fulltext_reader *r, struct buffer texts[][FILTER_PARTS], const bool *is_gone)
+{
+	const struct fulltext_range range = { 1 + below(2), 1 + below(TEXTS / 2), TEXTS - below(TEXTS / 2) };
+	struct buffer key = { 0 };
+	const struct fulltext_query q = random_query(&key);
+	struct fulltext_hits hits = find(r, range, q);
+	size_t certain = 0;
+
 	for (uint32_t uid = 1; uid <= TEXTS; uid++) {
+		const bool in_field = contains(&texts[uid][q.field == TERM_BODY ? FILTER_BODY : FILTER_HEADER], &q);
+
 		if (1 + uid % 2 != range.mailbox || uid < range.first || uid > range.last || is_gone[uid])
 			assert_false(is_among(&hits, uid));
-		else if (((kinds & FULLTEXT_HEADER) != 0 && contains(&texts[uid][FILTER_HEADER], &key)) ||
-		         ((kinds & FULLTEXT_BODY) != 0 && contains(&texts[uid][FILTER_BODY], &key)))
+		else if (in_field || (q.in_header && contains(&texts[uid][FILTER_HEADER], &q)))
 			assert_true(is_among(&hits, uid));
+		assert_true(in_field || !is_certain(&hits, uid));
+		certain += is_certain(&hits, uid);
 	}
-	free(hits.uids);
+	fulltext_hits_fini(&hits);
 	buffer_fini(&key);
+	return certain;
 }
 
-static void every_message_that_contains_a_string_is_found(void **state)
+static void no_hit_is_missing_and_no_certain_one_is_wrong(void **state)
 {
 	struct buffer texts[TEXTS + 1][FILTER_PARTS] = { 0 };
 	bool is_gone[TEXTS + 1] = { false };
 	struct fulltext *f = open_it();
 	struct fulltext_reader *r = open_reader();
 	uint64_t count = TEXTS;
+	size_t certain = 0;
 
 	(void)state;
 	assert_true(fulltext_begin(f));
 	for (uint32_t uid = 1; uid <= TEXTS; uid++) {
 		random_text(&texts[uid][FILTER_HEADER], below(20));
-		random_text(&texts[uid][FILTER_BODY], below(200));
+		random_text(&texts[uid][FILTER_BODY], below(600));
 		add(f, 1 + uid % 2, uid, buffer_bytes(&texts[uid][FILTER_HEADER]),
 		    buffer_bytes(&texts[uid][FILTER_BODY]));
 	}
@@ -187,7 +251,7 @@ static void every_message_that_contains_a_string_is_found(void **state)
 	for (unsigned round = 0; round < 8; round++) {
 		assert_int_equal(fulltext_texts(f), count);
 		for (unsigned i = 0; i < 60; i++)
-			check_random_search(r, texts, is_gone);
+			certain += check_random_search(r, texts, is_gone);
 		for (unsigned i = 0; i < round * round * 4; i++) {
 			const uint32_t uid = 1 + below(TEXTS);
 
@@ -197,6 +261,7 @@ static void every_message_that_contains_a_string_is_found(void **state)
 		(void)prune(f, 1, round > 2, is_gone);
 		(void)prune(f, 2, false, is_gone);
 	}
+	assert_true(certain > 1000);
 	fulltext_reader_close(&r);
 	fulltext_close(&f);
 	for (size_t i = 0; i <= TEXTS; i++) {
@@ -205,43 +270,51 @@ static void every_message_that_contains_a_string_is_found(void **state)
 	}
 }
 
-static struct bytes random_letters(struct buffer *to, size_t n)
+/* N letters, in words of WORD letters each. */
+static struct bytes random_letters(struct buffer *to, size_t n, size_t word)
 {
 	buffer_clear(to);
-	for (size_t i = 0; i < n; i++)
-		buffer_add_u8(to, (uint8_t)(n > 100000 ? 0x80 + below(64) : 'a' + below(26)));
+	for (size_t i = 1; i <= n; i++)
+		buffer_add_u8(to, (uint8_t)(i % (word + 1) == 0 ? ' '
+		                            : n > 100000        ? 0x80 + below(64)
+		                                                : 'a' + below(26)));
 	return buffer_bytes(to);
 }
 
-static int64_t count_blocks(void)
+static int64_t ask_file(const char *sql)
 {
 	enum fulltext_result result;
 	struct fault why;
 	sqlite3 *db = fulltext_connect(path, false, &result, &why);
 	int64_t rows;
 
-	assert_int_equal(fulltext_ask_number(db, "SELECT count(*) FROM block", &rows), SQLITE_OK);
+	assert_int_equal(fulltext_ask_number(db, sql, &rows), SQLITE_OK);
 	(void)sqlite3_close(db);
 	return rows;
 }
 
-/* Filters of all widths, which fill several blocks. Message 5 has too many words for a filter. */
+static int64_t count_blocks(void)
+{
+	return ask_file("SELECT count(*) FROM block");
+}
+
+/* Odd messages are one long token each, and even ones have short words. Message 5 has too much for a filter. */
 static void large_blocks_give_few_false_hits_and_are_pruned_one_by_one(void **state)
 {
-	const struct fulltext_range all = { 2, 1, UINT32_MAX, TEXTS };
+	const struct fulltext_range all = { 2, 1, UINT32_MAX };
 	bool is_gone[TEXTS + 1] = { false };
 	struct buffer text = { 0 };
 	struct fulltext *f = open_it();
 	struct fulltext_reader *r = open_reader();
-	struct fulltext_hits hits;
-	uint8_t keys[TEXTS + 1][40];
+	uint8_t keys[TEXTS + 1][12];
 	size_t found = 0;
 
 	(void)state;
 	for (uint32_t uid = 1; uid <= TEXTS; uid++) {
-		const struct bytes t = random_letters(&text, uid == 5 ? 200000 : 50 + below(30000));
+		const struct bytes t = random_letters(&text, uid == 5 ? 200000 : 50 + below(30000),
+		                                      uid % 2 ? 1 << 20 : 12);
 
-		memcpy(keys[uid], t.p + below((unsigned)t.n - 39), 40);
+		memcpy(keys[uid], t.p + 13 * below((unsigned)t.n / 13), 12);
 		/* An attempt that is rolled back leaves nothing. */
 		for (int is_kept = uid % 7 > 0; is_kept < 2; is_kept++) {
 			assert_true(fulltext_begin(f));
@@ -251,61 +324,136 @@ static void large_blocks_give_few_false_hits_and_are_pruned_one_by_one(void **st
 	}
 	assert_in_range(count_blocks(), 3, 20);
 	is_gone[7] = true;
-	assert_in_range(prune(f, 2, false, is_gone), BLOCK_FULL, 4 * BLOCK_FULL);
+	assert_in_range(prune(f, 2, false, is_gone), BLOCK_FULL, 3 * BLOCK_FULL);
 	assert_int_equal(prune(f, 2, false, is_gone), 0);
 	(void)prune(f, 2, true, is_gone);
 	assert_in_range(count_blocks(), 2, 4);
 	for (uint32_t uid = 1; uid <= TEXTS; uid++) {
-		hits = find(r, all, FULLTEXT_BODY, bytes_make(keys[uid], 7 + uid % 34));
+		struct fulltext_hits hits = find(r, all, in_body(bytes_make(keys[uid] + uid % 3, 9 + uid % 2)));
+
 		assert_true(is_among(&hits, uid) == (uid != 7) && is_among(&hits, 5));
+		assert_true(is_certain(&hits, uid) == (uid % 2 == 0));
 		found += hits.count;
-		free(hits.uids);
+		fulltext_hits_fini(&hits);
 	}
 	assert_in_range(found, TEXTS, TEXTS * TEXTS / 50);
-	hits = find(r, (struct fulltext_range){ 2, 1, UINT32_MAX, 1 }, FULLTEXT_BODY, BYTES_LIT("abc"));
-	assert_true(hits.is_over && hits.count == 0);
 	fulltext_reader_close(&r);
 	fulltext_close(&f);
 	buffer_fini(&text);
 }
 
-static void deferred_messages_get_their_filters_later(void **state)
+/* One character of Chinese has no trigram, so no filter can exclude it. */
+static void a_short_string_needs_no_message(void **state)
 {
-	static struct filter_entry entries[FULLTEXT_ADD_MAX];
-	struct buffer text = { 0 }, bits = { 0 };
 	struct fulltext *f = open_it();
 	struct fulltext_reader *r = open_reader();
-	uint8_t keys[TEXTS][40];
+	struct fulltext_hits hits;
+
+	(void)state;
+	assert_true(fulltext_begin(f));
+	add(f, 1, 1, BYTES_LIT("one"), BYTES_LIT("\xe6\x9d\xb1\xe4\xba\xac"));
+	add(f, 1, 2, BYTES_LIT("two"), BYTES_LIT("a0123456789b0123456789c0123456789 ox"));
+	add(f, 1, 3, BYTES_LIT("three"), BYTES_LIT("box"));
+	add(f, 1, 4, BYTES_LIT("ox"), BYTES_LIT("nothing"));
+	end(f, true);
+	hits = find(r, (struct fulltext_range){ 1, 1, 4 }, in_body(BYTES_LIT("\xe4\xba\xac")));
+	assert_true(hits.count == 1 && is_certain(&hits, 1));
+	fulltext_hits_fini(&hits);
+	hits = find(r, (struct fulltext_range){ 1, 1, 4 }, in_body(BYTES_LIT("ox")));
+	assert_true(hits.count == 2 && is_certain(&hits, 2) && is_certain(&hits, 3));
+	fulltext_hits_fini(&hits);
+	fulltext_reader_close(&r);
+	fulltext_close(&f);
+}
+
+/* A value and a list of words that exceed their limits. */
+static void text_beyond_the_limits_of_terms_is_found(void **state)
+{
+	struct buffer subject = { 0 }, body = { 0 };
+	struct fulltext *f = open_it();
+	struct fulltext_reader *r = open_reader();
+	const struct fulltext_range all = { 1, 1, 1 };
+	struct fulltext_hits hits;
+
+	(void)state;
+	(void)random_letters(&subject, MAX_TERM_BYTES + 1, 9);
+	for (unsigned i = 0; i < 20000; i++)
+		buffer_addf(&body, "word%u ", i);
+	buffer_add_str(&body, "\xd0\xb4\xd0\xb0");
+	assert_true(fulltext_begin(f));
+	add(f, 1, 1, buffer_bytes(&subject), buffer_bytes(&body));
+	end(f, true);
+	hits = find(r, all, (struct fulltext_query){ .string = bytes_make(subject.p, 8), .field = TERM_SUBJECT });
+	assert_true(hits.count == 1 && !is_certain(&hits, 1));
+	fulltext_hits_fini(&hits);
+	hits = find(r, all, in_body(BYTES_LIT("\xd0\xb4\xd0\xb0")));
+	assert_true(hits.count == 1 && !is_certain(&hits, 1));
+	fulltext_hits_fini(&hits);
+	fulltext_reader_close(&r);
+	fulltext_close(&f);
+	buffer_fini(&subject);
+	buffer_fini(&body);
+}
+
+static void deferred_messages_get_their_index_later(void **state)
+{
+	struct entry_set without = { 0 }, with = { 0 };
+	struct buffer text = { 0 };
+	struct fulltext *f = open_it();
+	struct fulltext_reader *r = open_reader();
+	uint32_t uids[FULLTEXT_ADD_MAX];
+	uint8_t keys[TEXTS][20];
 	size_t count;
 
 	(void)state;
-	for (uint32_t i = 0; i < TEXTS; i++)
-		entries[i] = (struct filter_entry){ .uid = i + 1, .seed = FULLTEXT_DEFERRED_SEED };
-	assert_true(fulltext_begin(f) && fulltext_add(f, 2, entries, TEXTS, BYTES_NONE));
-	assert_true(fulltext_list_deferred(f, 2, 2, TEXTS - 1, entries, &count) && count == TEXTS - 2);
+	for (uint32_t uid = 1; uid <= TEXTS; uid++)
+		*entry_set_extend(&without, 1) = (struct filter_entry){ .uid = uid, .seed = DEFERRED_SEED };
+	assert_true(fulltext_begin(f) && fulltext_add(f, 2, &without));
+	assert_true(fulltext_list_deferred(f, 2, 2, TEXTS - 1, uids, &count) && count == TEXTS - 2);
 	for (size_t i = 0; i < count; i++) {
-		struct filter_entry *e = &entries[i];
-
-		filter_add_text(maker, random_letters(&text, 15000));
-		memcpy(keys[i], text.p, 40);
-		e->at[FILTER_BODY] = (uint32_t)bits.n;
-		e->stride[FILTER_BODY] = e->width[FILTER_BODY] = filter_finish(maker, e->seed, 1, &bits);
+		add_to_set(&with, uids[i], BYTES_NONE, random_letters(&text, 12000, 20));
+		memcpy(keys[i], text.p, 20);
 	}
-	assert_true(fulltext_replace(f, 2, entries, count, buffer_bytes(&bits)));
+	assert_true(fulltext_replace(f, 2, &with));
+	assert_true(fulltext_replace(f, 2, &without));
 	end(f, true);
 	assert_true(count_blocks() > 1 && fulltext_texts(f) == TEXTS);
 	for (uint32_t i = 0; i < count; i++) {
-		struct fulltext_hits hits = find(r, (struct fulltext_range){ 2, 1, TEXTS, 20 }, FULLTEXT_BODY,
-		                                 bytes_make(keys[i], 40));
+		struct fulltext_hits hits = find(r, (struct fulltext_range){ 2, 1, TEXTS },
+		                                 in_body(bytes_make(keys[i], 20)));
 
-		assert_true(is_among(&hits, i + 2) && is_among(&hits, 1) && is_among(&hits, TEXTS));
-		free(hits.uids);
+		assert_true(hits.count == 3 && is_certain(&hits, i + 2) && is_among(&hits, 1) &&
+		            is_among(&hits, TEXTS));
+		fulltext_hits_fini(&hits);
 	}
-	assert_true(fulltext_list_deferred(f, 2, 1, TEXTS, entries, &count) && count == 2);
+	assert_true(fulltext_list_deferred(f, 2, 1, TEXTS, uids, &count) && count == 2);
 	fulltext_reader_close(&r);
 	fulltext_close(&f);
+	entry_set_fini(&without);
+	entry_set_fini(&with);
 	buffer_fini(&text);
-	buffer_fini(&bits);
+}
+
+static void a_copy_is_located_until_it_is_pruned(void **state)
+{
+	bool is_gone[4] = { [2] = true };
+	struct fulltext *f = open_it();
+	struct entry_set set = { 0 };
+	struct fulltext_place place;
+
+	(void)state;
+	assert_true(fulltext_begin(f));
+	for (uint32_t uid = 1; uid <= 3; uid++)
+		add(f, 7, uid, BYTES_LIT("subject"), BYTES_LIT("two words"));
+	end(f, true);
+	(void)prune(f, 7, true, is_gone);
+	assert_true(fulltext_locate(f, 2, &place) && place.mailbox == 0);
+	assert_true(fulltext_locate(f, 3, &place) && place.mailbox == 7 && place.uid == 3);
+	assert_true(fulltext_load(f, &place, &set) && set.count == 2);
+	assert_true(set.entries[1].body == 3 && set.entries[1].use_count == 3);
+	assert_int_equal(ask_file("SELECT count(*) FROM body"), 2);
+	entry_set_fini(&set);
+	fulltext_close(&f);
 }
 
 static bool files_contain(struct bytes marker)
@@ -323,16 +471,8 @@ static bool files_contain(struct bytes marker)
 	return has;
 }
 
-/* Every slice of the message's filters is MARKER. */
-static void add_marked(struct fulltext *f, uint64_t mailbox, uint32_t uid, struct bytes marker)
-{
-	const struct filter_entry e = { .uid = uid, .width = { (uint8_t)marker.n, (uint8_t)marker.n } };
-
-	assert_true(fulltext_add(f, mailbox, &e, 1, marker));
-}
-
 /* Many small rows are added and deleted, so that SQLite moves them between pages. */
-static void removed_filters_leave_no_trace_after_a_scrub(void **state)
+static void removed_words_leave_no_trace_after_a_scrub(void **state)
 {
 	const struct bytes secret = BYTES_LIT("SECRET"), kept = BYTES_LIT("remains");
 	static bool is_gone[MARKED + 1];
@@ -346,7 +486,7 @@ static void removed_filters_leave_no_trace_after_a_scrub(void **state)
 	assert_true(fulltext_begin(f));
 	for (uint32_t uid = 1; uid <= MARKED; uid++) {
 		is_gone[uid] = below(4) == 0;
-		add_marked(f, 1 + below(MARKED / 8), uid, is_gone[uid] ? secret : kept);
+		add(f, 1 + below(MARKED / 8), uid, is_gone[uid] ? secret : kept, is_gone[uid] ? secret : kept);
 	}
 	end(f, true);
 	for (uint64_t mailbox = 1; mailbox <= MARKED / 8; mailbox++)
@@ -424,15 +564,21 @@ static void the_bits_are_those_of_the_format(void **state)
 	buffer_fini(&filter);
 }
 
+static bool may_ask_header(const char *string)
+{
+	return fulltext_may_ask(
+		&(struct fulltext_query){ .string = bytes_of(string), .field = TERM_FIELDS, .in_header = true });
+}
+
 static void strings_without_a_trigram_are_not_asked_for(void **state)
 {
 	(void)state;
-	assert_false(fulltext_may_ask(BYTES_LIT("ab")));
-	assert_false(fulltext_may_ask(BYTES_LIT("ab-cd 12.5")));
-	assert_false(fulltext_may_ask(BYTES_LIT("\xc3\xa9\xc3\xa9")));
-	assert_true(fulltext_may_ask(BYTES_LIT("abc")));
-	assert_true(fulltext_may_ask(BYTES_LIT("\xc3\xa9\xc3\xa9\xc3\xa9")));
-	assert_true(fulltext_may_ask(BYTES_LIT("\xe6\x9d\xb1\xe4\xba\xac")));
+	assert_false(may_ask_header("ab"));
+	assert_false(may_ask_header("ab-cd 12.5"));
+	assert_false(may_ask_header("\xc3\xa9\xc3\xa9"));
+	assert_true(may_ask_header("abc"));
+	assert_true(may_ask_header("\xc3\xa9\xc3\xa9\xc3\xa9"));
+	assert_true(may_ask_header("\xe6\x9d\xb1\xe4\xba\xac"));
 }
 
 static void what_is_not_kept_leaves_nothing(void **state)
@@ -494,7 +640,7 @@ static void copy(const char *from, const char *to)
 static bool is_whole_or_damaged(void)
 {
 	struct fulltext_reader *r;
-	const struct fulltext_range all = { 1, 1, UINT32_MAX, TEXTS };
+	const struct fulltext_range all = { 1, 1, UINT32_MAX };
 	struct fulltext_hits hits;
 	struct fault why;
 	uint32_t next;
@@ -510,10 +656,14 @@ static bool is_whole_or_damaged(void)
 		result = fulltext_read_begin(r, 1, &next, &why);
 		(void)snprintf(key, sizeof(key), "number%uend", i);
 		if (result == FULLTEXT_OK) {
-			result = fulltext_find(r, &all, FULLTEXT_HEADER | FULLTEXT_BODY, bytes_of(key), &hits, &why);
+			/* One digit is looked up in all groups of terms. */
+			const struct fulltext_query q = { .string = bytes_of(i % 10 == 0 ? "a" : key),
+				                          .in_header = true };
+
+			result = fulltext_find(r, &all, &q, &hits, &why);
 			if (result == FULLTEXT_OK)
 				assert_true(next == 101 && is_among(&hits, i + 1));
-			free(hits.uids);
+			fulltext_hits_fini(&hits);
 		}
 		is_well = result == FULLTEXT_OK;
 		assert_true(is_well || result == FULLTEXT_DAMAGED);
@@ -620,6 +770,56 @@ static void pieces_of_another_block_are_noticed(void **state)
 	assert_false(is_whole_or_damaged());
 }
 
+/* One message with UID 4 in mailbox 1, as format 5 has stored it. */
+static void write_format_5(struct bytes body)
+{
+	struct block_row b = { .mailbox = 1, .next = 5, .shape.count = 1 };
+	struct buffer filter = { 0 }, sql = { 0 };
+
+	filter_add_text(maker, body);
+	b.shape.width[FILTER_BODY] = filter_finish(maker, 9, 1, &filter);
+	buffer_addf(&sql,
+	            "DROP TABLE body; ALTER TABLE block DROP group_count; ALTER TABLE block DROP group_width;"
+	            "ALTER TABLE block DROP group_bytes; PRAGMA user_version = 5; INSERT INTO fact VALUES(3, 1);"
+	            "INSERT INTO block VALUES(1, 5, 1, 0, %u, 1); INSERT INTO piece VALUES(1, %lld, x'040000000900%02x",
+	            b.shape.width[FILTER_BODY], (long long)block_row_owner(&b), b.shape.width[FILTER_BODY]);
+	buffer_add_hex(&sql, buffer_bytes(&filter));
+	buffer_add(&sql, bytes_make("')", 3));
+	execute((const char *)sql.p);
+	buffer_fini(&filter);
+	buffer_fini(&sql);
+}
+
+static void blocks_of_format_5_are_searched_and_merged(void **state)
+{
+	const struct fulltext_range all = { 1, 1, UINT32_MAX };
+	bool is_gone[10] = { false };
+	struct fulltext_reader *r;
+	struct fulltext *f;
+
+	(void)state;
+	write_format_5(BYTES_LIT("an ancient message"));
+	f = open_it();
+	r = open_reader();
+	assert_int_equal(fulltext_fact(f, FULLTEXT_OLD_MAILBOX), 1);
+	for (uint32_t uid = 5; uid <= 6; uid++) {
+		struct fulltext_hits hits = find(r, all, in_body(BYTES_LIT("ncient")));
+
+		assert_true(hits.count == 1 && hits.uids[0] == 4 && !hits.is_certain[0]);
+		fulltext_hits_fini(&hits);
+		hits = find(r, all, in_body(BYTES_LIT("modernized")));
+		assert_int_equal(hits.count, uid - 5);
+		fulltext_hits_fini(&hits);
+		assert_true(fulltext_begin(f));
+		add(f, 1, uid, BYTES_NONE, BYTES_LIT("modernized"));
+		end(f, true);
+		(void)prune(f, 1, true, is_gone);
+	}
+	assert_true(count_blocks() == 1 && fulltext_texts(f) == 3);
+	fulltext_reader_close(&r);
+	fulltext_close(&f);
+}
+
 static void a_file_of_another_version_is_outdated(void **state)
 {
 	struct fulltext *f;
@@ -633,26 +833,32 @@ static void a_file_of_another_version_is_outdated(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(every_message_that_contains_a_string_is_found, make_dir, remove_dir),
+		cmocka_unit_test_setup_teardown(no_hit_is_missing_and_no_certain_one_is_wrong, make_dir, remove_dir),
+		cmocka_unit_test_setup_teardown(a_short_string_needs_no_message, make_dir, remove_dir),
+		cmocka_unit_test_setup_teardown(text_beyond_the_limits_of_terms_is_found, make_dir, remove_dir),
+		cmocka_unit_test_setup_teardown(a_copy_is_located_until_it_is_pruned, make_dir, remove_dir),
 		cmocka_unit_test(strings_without_a_trigram_are_not_asked_for),
 		cmocka_unit_test_setup_teardown(what_is_not_kept_leaves_nothing, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(a_damaged_file_loses_no_hit_unseen, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(a_page_without_its_end_is_compared_too, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(what_is_no_index_is_called_damaged, make_dir, remove_dir),
-		cmocka_unit_test_setup_teardown(deferred_messages_get_their_filters_later, make_dir, remove_dir),
+		cmocka_unit_test_setup_teardown(deferred_messages_get_their_index_later, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(large_blocks_give_few_false_hits_and_are_pruned_one_by_one, make_dir,
 		                                remove_dir),
 		cmocka_unit_test(a_string_is_found_between_broken_characters),
-		cmocka_unit_test_setup_teardown(removed_filters_leave_no_trace_after_a_scrub, make_dir, remove_dir),
+		cmocka_unit_test_setup_teardown(removed_words_leave_no_trace_after_a_scrub, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(pieces_of_another_block_are_noticed, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(a_file_of_another_version_is_outdated, make_dir, remove_dir),
+		cmocka_unit_test_setup_teardown(blocks_of_format_5_are_searched_and_merged, make_dir, remove_dir),
 		cmocka_unit_test(case_and_white_space_make_no_difference),
 		cmocka_unit_test(the_bits_are_those_of_the_format),
 	};
 	int failed;
 
 	maker = filter_maker_new();
+	indexes = index_maker_new();
 	failed = cmocka_run_group_tests(tests, NULL, NULL);
 	free(maker);
+	index_maker_free(&indexes);
 	return failed;
 }

@@ -24,9 +24,7 @@ static const struct {
 static bool check_device_range(const struct ip_address *base, struct fault *why)
 {
 	for (size_t i = 0; i < sizeof(unfit_ranges) / sizeof(unfit_ranges[0]); i++) {
-		struct ip_network range;
-
-		if (ip_network_parse(bytes_of(unfit_ranges[i].network), &range) && ip_network_has(&range, base))
+		if (ip_address_is_in(base, unfit_ranges[i].network))
 			return fault_set(why, FAULT_CLIENT, "a device cannot be in %s: %s", unfit_ranges[i].network,
 			                 unfit_ranges[i].reason);
 	}

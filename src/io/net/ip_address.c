@@ -78,7 +78,7 @@ bool ip_network_text_has(struct bytes network, struct bytes address)
 	return ip_network_has(&n, &a);
 }
 
-static bool is_in_network(const struct ip_address *a, const char *network)
+bool ip_address_is_in(const struct ip_address *a, const char *network)
 {
 	struct ip_network n;
 
@@ -87,7 +87,7 @@ static bool is_in_network(const struct ip_address *a, const char *network)
 
 struct ip_address ip_address_behind_nat64(const struct ip_address *a)
 {
-	return is_in_network(a, "64:ff9b::/96") ? ip_address_of(bytes_make(a->bytes + 12, 4)) : *a;
+	return ip_address_is_in(a, "64:ff9b::/96") ? ip_address_of(bytes_make(a->bytes + 12, 4)) : *a;
 }
 
 /* From IANA's registries of special-purpose addresses. 2001::/23 includes Teredo, and 2002::/16 is 6to4. */
@@ -102,8 +102,8 @@ bool ip_address_is_public(const struct ip_address *a)
 	const struct ip_address target = ip_address_behind_nat64(a);
 
 	for (size_t i = 0; i < sizeof(special) / sizeof(special[0]); i++) {
-		if (is_in_network(&target, special[i]))
+		if (ip_address_is_in(&target, special[i]))
 			return false;
 	}
-	return target.n == 4 || is_in_network(&target, "2000::/3");
+	return target.n == 4 || ip_address_is_in(&target, "2000::/3");
 }

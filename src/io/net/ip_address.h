@@ -28,6 +28,8 @@ bool ip_network_parse(struct bytes text, struct ip_network *n_r);
 bool ip_network_has(const struct ip_network *n, const struct ip_address *a);
 /* The same for texts. It is false if either is malformed. */
 bool ip_network_text_has(struct bytes network, struct bytes address);
+/* The same for an address and the text of a network. */
+bool ip_address_is_in(const struct ip_address *a, const char *network);
 
 /* The IPv4 address that A stands for if it has NAT64's well-known prefix (RFC 6052); otherwise A. */
 struct ip_address ip_address_behind_nat64(const struct ip_address *a);

@@ -20,10 +20,6 @@ local field_value = folding.field_value
 
 -- Choosing the messages.
 
-local function envelope_sender(task)
-  return ((task:get_from { 'smtp', 'orig' } or {})[1] or {}).addr or ''
-end
-
 -- Backends mark all that they generate. A shop's invoice may be 'auto-generated' too, and needs the footer.
 local function is_automatic(task)
   local keyword = (task:get_header('Auto-Submitted') or 'no'):lower():match('[%a-]*')
@@ -55,8 +51,9 @@ end
 
 -- Calls CALLBACK with the footer for a user's or a device's own message, or with nil. A device may omit From.
 function footer.find(task, callback)
-  local from = task:get_header_raw('From') or envelope_sender(task)
-  if envelope_sender(task) == '' or task:has_header('Resent-From') or is_automatic(task) or #from > MAX_FROM_BYTES then
+  local sender = roost.envelope_sender(task).addr
+  local from = task:get_header_raw('From') or sender
+  if sender == '' or task:has_header('Resent-From') or is_automatic(task) or #from > MAX_FROM_BYTES then
     return callback(nil)
   end
   roost.lookup(task, 'footer', from, function(text)

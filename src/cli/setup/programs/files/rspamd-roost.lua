@@ -159,6 +159,11 @@ function roost.if_own_domain(task, domain, callback)
   end
 end
 
+-- The table with the sender's `addr`, which is empty if the envelope has none.
+function roost.envelope_sender(task)
+  return (task:get_from { 'smtp', 'orig' } or {})[1] or { addr = '' }
+end
+
 local function daemon_name(task)
   return tostring(task:get_request_header('MTA-Name') or '')
 end

@@ -130,7 +130,7 @@ end
 -- Resent mail keeps its author (RFC 5322 3.6.6), and is not signed. It must already have the signature of a domain in From
 -- or Sender that is the site's, that may be another spelling of one, or for which SPF could vouch.
 local function check_resent_mail(task, author)
-  local envelope = ((task:get_from { 'smtp', 'orig' } or {})[1] or {}).domain or ''
+  local envelope = roost.envelope_sender(task).domain or ''
   local signers = {}
   local function check(address)
     local domain = domain_of(address):lower():gsub('%.+$', '')
@@ -176,14 +176,10 @@ local function sign_submission(task)
   end)
 end
 
-local function envelope_sender(task)
-  return (task:get_from { 'smtp', 'orig' } or { { addr = '' } })[1]
-end
-
 -- Postfix adds these fields only for clients that have logged in. Rspamd signs only fields that are in its own copy.
 local function add_missing_fields(task)
   local defaults = {
-    ['From'] = envelope_sender(task).addr,
+    ['From'] = roost.envelope_sender(task).addr,
     ['Date'] = os.date('!%a, %d %b %Y %H:%M:%S +0000'),
     ['Message-ID'] = '<' .. rspamd_util.random_hex(32) .. '@' .. roost.public_name .. '>',
   }
@@ -211,7 +207,7 @@ local function sign_device_mail(task)
   if roost.device_login(task) then
     return sign_as(roost.device_login(task))
   end
-  roost.lookup(task, 'device', task:get_from_ip():to_string() .. ' ' .. envelope_sender(task).addr, sign_as)
+  roost.lookup(task, 'device', task:get_from_ip():to_string() .. ' ' .. roost.envelope_sender(task).addr, sign_as)
 end
 
 -- Other redirects pass on mail that was judged when it arrived, but the user may have uploaded this message.
@@ -251,7 +247,7 @@ end
 -- Signs bounces, root's mail, and mail whose author is its envelope sender, which local_login_sender_maps restricts.
 -- SPF would vouch for any other author that an account names. A refusal would lose cron's mail, whose author is root.
 local function sign_local_mail(task)
-  local sender = envelope_sender(task)
+  local sender = roost.envelope_sender(task)
   with_authors(task, 'From', function(addresses)
     if addresses and #addresses == 1 and
         (sender.addr == '' or sender.user == 'root' or sender.addr:lower() == addresses[1]:lower()) then
@@ -266,7 +262,7 @@ end
 -- Mail that keeps its author, such as that for a list's owner, was judged when it arrived. If it was spam, it stays
 -- marked, and loses an author that SPF would now confirm.
 local function sign_list_mail(task)
-  local sender = (task:get_from { 'smtp', 'orig' } or { { addr = '' } })[1].addr
+  local sender = roost.envelope_sender(task).addr
   local domain = domain_of(sender):lower()
   local is_spam = task:has_header('X-Spam-Flag')
   if not task:get_user() or domain == '' then

@@ -24,6 +24,13 @@ def decisions(site, author):
     return wait_for(find, "the decision is in the trace")
 
 
+def forwarded_to(site, subject):
+    """The provider's recipients of the message, after it has left the queue."""
+    queue_id = json.loads(site.sh(f"roost trace {subject}@example.net --json"))["events"][0]["queue"]
+    wait_for(lambda: queue_id not in site.sh("postqueue -j"), "the message has left the queue", 90)
+    return [address for found in site.provider.mails(subject) for address in found.recipients]
+
+
 def test_a_supplier_without_spf_is_admitted_by_its_network(site, firm):
     ann, supplier = f"ann@{firm}", new_domain(site, spf=None)
     author = f"bills@{supplier}"
@@ -60,7 +67,7 @@ def test_a_block_holds_for_mailboxes_and_forwarding_aliases(site, firm):
             assert smtp.data(message("pat@example.net", f"out@{firm}", new_subject()))[0] == 554
     subject = site.deliver([f"both@{firm}", other], To=other)
     assert site.stored(ann, subject)[0] == "Junk" and site.provider.received(outside, subject).spf == "pass"
-    assert f"lost-{outside}" not in site.sh(f"roost trace {subject}@example.net")
+    assert forwarded_to(site, subject) == [outside]
 
 
 def test_an_allowed_senders_spam_is_forwarded_but_gains_nothing_at_another_domain(site, firm):
@@ -127,10 +134,9 @@ def test_the_rules_of_a_late_recipient_count(site, firm):
     subject, text = attached.mail("pat@example.net", "fred@example.org", attached.part(name="plan.dwg"))
     site.provider.send("pat@example.net", [*crowd, f"out@{firm}", "fred@example.org", other], text)
     assert site.stored("fred", subject)[0] == "INBOX" and site.provider.received(outside, subject).spf == "pass"
-    assert f"lost-{outside}" not in site.sh(f"roost trace {subject}@example.net")
+    assert forwarded_to(site, subject) == [outside]
 
 
-@pytest.mark.known_fault("Mail with a high score bounces although a user allows its sender, if 50 recipients of their domain precede them.")
 def test_the_allowed_sender_of_a_late_user_counts(site, firm):
     author = "bills@" + new_domain(site, spf=f"v=spf1 ip4:{STRANGER} -all")
     site.add_user(late := f"bob@{firm}")
@@ -139,6 +145,32 @@ def test_the_allowed_sender_of_a_late_user_counts(site, firm):
         text = message(author, late, subject := new_subject(), **SPAMMY)
         assert attached.reply(smtp, author, [*(f"ann+{n}@{firm}" for n in range(55)), late], text) == "250"
     assert site.stored(late, subject)[0] == "INBOX"
+    assert site.stored(f"ann@{firm}", subject)[0] == "Junk"
+    assert [event["outcome"] for event in decisions(site, author) if event["via"] == "filter"] == 55 * ["junk"] + ["accept"]
+
+
+def test_a_block_holds_for_a_late_alias(site, firm):
+    outside, aliases = f"{new_subject()}@example.net", [f"out{n}@{firm}" for n in range(55)]
+    site.sh("; ".join(f"roost alias add {alias} ann@{firm} lost-{outside}" for alias in aliases))
+    site.sh(f"roost alias add {(other := new_subject() + '@example.org')} {outside}; roost rule block pat@example.net --domain {firm}")
+    subject = site.deliver([*aliases, other], To=other)
+    assert site.provider.received(outside, subject).spf == "pass"
+    assert forwarded_to(site, subject) == [outside]
+
+
+def test_each_of_a_thousand_recipients_is_traced_when_all_refuse(site, firm):
+    """The addresses are so long that a request has room for fewer than 50."""
+    author, crowd = "bills@" + new_domain(site, spf=None), [f"ann+{n:0180}@{firm}" for n in range(1000)]
+    assert refusal(site, author, crowd, To=crowd[0], **SPAMMY).startswith("554 5.7.1 Spam")
+    assert [(event["to"], event["outcome"]) for event in decisions(site, author)] == [(address, "refuse") for address in crowd]
+
+
+def test_a_late_recipient_refuses_the_attachment_of_a_user(site, firm):
+    site.sh(f"roost rule refuse .dwg --domain {firm}")
+    crowd, late = [f"pat+{n}@example.net" for n in range(55)], f"ann@{firm}"
+    _, text = attached.mail("fred@example.org", late, attached.part(name="plan.dwg"))
+    with site.submission("fred") as smtp:
+        assert attached.reply(smtp, "fred@example.org", [*crowd, late, *(f"other-{address}" for address in crowd)], text).endswith(": .dwg")
 
 
 def test_the_last_known_rules_hold_without_the_directory(site, firm):

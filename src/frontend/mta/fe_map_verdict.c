@@ -7,8 +7,8 @@
 #include "trace.h"
 #include "trace_header.h"
 
-#define MAX_JUDGED_RECIPIENTS 50
-#define MAX_REFUSAL_DETAIL 100 /* bytes */
+#define MAX_JUDGED_RECIPIENTS 50 /* in one request */
+#define MAX_REFUSAL_DETAIL 100   /* bytes */
 
 /* What a rule decides for the outside addresses of an alias. */
 enum forwarding_ruling { FORWARDS_UNLESS_SPAM, FORWARDS_ALWAYS, FORWARDS_NEVER };
@@ -29,7 +29,9 @@ struct verdict_request {
 	struct mail_judge judge;
 	struct trace_line line; /* with the fields that all recipients share */
 	bool is_incoming, is_own_author;
-	bool has_more; /* the message has recipients that are not judged here */
+	bool is_trial;    /* nothing is traced */
+	bool is_accepted; /* a recipient in another request prevents the refusal */
+	bool has_more;    /* some recipients are not judged at all, because an older filter sends only one request */
 	struct judged_address addresses[MAX_JUDGED_RECIPIENTS];
 	size_t count;
 };
@@ -58,6 +60,10 @@ static void read_verdict_line(struct verdict_request *r, struct bytes name, stru
 		add_judged_address(r, value);
 	else if (bytes_equal_str(name, "more"))
 		r->has_more = true;
+	else if (bytes_equal_str(name, "trial"))
+		r->is_trial = true;
+	else if (bytes_equal_str(name, "accepted"))
+		r->is_accepted = true;
 	else if (bytes_equal_str(name, "incoming"))
 		r->is_incoming = true;
 	else if (bytes_equal_str(name, "own_author"))
@@ -172,6 +178,8 @@ static const struct mail_verdict *find_refusal(const struct verdict_request *r)
 {
 	const struct mail_verdict *refusal = NULL;
 
+	if (r->is_accepted)
+		return NULL;
 	for (const struct judged_address *j = r->addresses; j < r->addresses + r->count; j++) {
 		const bool is_refusing = j->refusing_count == j->target_count;
 
@@ -296,7 +304,8 @@ enum fe_address_result fe_map_verdict(struct fe_lookup *l, struct bytes key, str
 			write_refusal(value, refusal);
 		else
 			write_acceptance(value, &r);
-		trace_verdicts(&r, refusal != NULL);
+		if (!r.is_trial)
+			trace_verdicts(&r, refusal != NULL);
 	}
 	arena_fini(&r.arena);
 	return result;

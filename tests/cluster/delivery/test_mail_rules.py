@@ -198,6 +198,17 @@ def test_attachments_and_viruses_are_refused_whoever_sends_them(m, firm):
     m.registry.put("filter/frontend1", {"id": "1", "kept": True, "applies_rules": True})
 
 
+def test_a_page_of_recipients_is_traced_with_the_outcome_of_the_message(m, firm):
+    m.alias("add", f"out@{firm}", "x@far.example")
+    rule(m, "refuse", ".iso", "--domain", firm)
+    page = f"ann@{firm}", f"out@{firm}"
+    refusal, queue = at_port(m, *page, extensions="iso", trial=True)
+    assert refusal.startswith("refuse ")
+    assert answer(m, "fred@example.org", extensions="iso", trial=True, queue=queue) == "accept local"
+    assert answer(m, *page, extensions="iso", accepted=True, queue=queue) == "accept -2 local"
+    assert [(event["to"], event["outcome"]) for event in decisions(m, queue)] == [(page[0], "junk"), (page[1], "refuse")]
+
+
 def test_a_domains_rules_cover_its_aliases_and_folders_and_end_with_it(m, firm):
     m.roost("folder", "create", f"Sales@{firm}", "backenda")
     m.alias("add", f"sales@{firm}", "--folder", f"Sales@{firm}")

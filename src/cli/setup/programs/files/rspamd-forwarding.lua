@@ -174,15 +174,6 @@ local function stopped_forwarders(task, forwarders, is_unwanted, would_pass_dmar
   return stopped
 end
 
--- verdict.lua asks about these before other recipients.
-local function note_forwarders(task, forwarders)
-  local addresses = {}
-  for _, forwarder in ipairs(forwarders) do
-    addresses[forwarder.address or ''] = true
-  end
-  task:cache_set('roost_forwarders', addresses)
-end
-
 -- The plan_ functions make their lookups, and then pass FINISH a function that acts when the verdict is known.
 
 -- /etc/aliases may forward the mail for one of the host's own names. Spam for those passes too, but keeps its sender.
@@ -191,7 +182,6 @@ local function plan_incoming(task, finish)
     if #forwarders == 0 and not task:has_header('X-Roost-For-Host') then
       return finish(function() end)
     end
-    note_forwarders(task, forwarders)
     with_new_sender(task, function(sender)
       with_author_in(task, roost.registered_domain((sender or ''):match('[^@]*$')), function(would_pass_dmarc)
         finish(function()

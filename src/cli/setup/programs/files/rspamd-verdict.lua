@@ -2,11 +2,13 @@
 -- The frontend applies the rules of the site, the domains and the users, and records its decision in the trace.
 
 local roost = require 'roost'
+local rspamd_util = require 'rspamd_util'
 
 local verdict = {}
 
-local MAX_REQUEST_BYTES = 8000
-local MAX_RECIPIENTS = 50
+local MAX_PAGE_BYTES = 8000 -- a request can have 8192, with the map's name and a flag
+local MAX_PAGE_RECIPIENTS = 50
+local DEADLINE_S = 28 -- of the 30 that worker-proxy.inc gives a message
 local MAX_EXTENSIONS = 100
 local EXTENSIONS_IN_A_LINE = 10
 local MAX_SYMBOLS = 20
@@ -97,60 +99,102 @@ local function request_line(name, value)
   return name .. ' ' .. text .. '\n'
 end
 
--- A request may lack room for all recipients. The first one of each domain stands for that domain's rules, and only
--- the filter can stop an alias's forwarding, so these come first. The backends judge the other mailboxes in any case.
-local function recipients_by_importance(task)
-  local forwarders, has_domain = task:cache_get('roost_forwarders') or {}, {}
-  local first, forwarding, others = {}, {}, {}
+-- Divides the recipients among pages. Each has a `request` with all facts, and the `addresses` that it names.
+local function write_pages(task, facts)
+  local head = ''
+  for name, value in pairs(facts) do
+    head = head .. (value and request_line(name, value) or '')
+  end
+  local page = { request = head, addresses = {} }
+  local pages = { page }
   for _, recipient in ipairs(task:get_recipients { 'smtp', 'orig' } or {}) do
-    local address, domain = recipient.addr or '', (recipient.domain or ''):lower()
-    if not has_domain[domain] then
-      table.insert(first, address)
-    else
-      table.insert(forwarders[address] and forwarding or others, address)
+    local address = recipient.addr or ''
+    local line = request_line('to', address)
+    if #page.addresses == MAX_PAGE_RECIPIENTS or #page.request + #line > MAX_PAGE_BYTES then
+      page = { request = head, addresses = {} }
+      table.insert(pages, page)
     end
-    has_domain[domain] = true
+    page.request = page.request .. line
+    table.insert(page.addresses, address)
   end
-  for _, group in ipairs { forwarding, others } do
-    for _, address in ipairs(group) do
-      table.insert(first, address)
-    end
-  end
-  return first
+  return pages
 end
 
--- Returns the request, and the recipients that it names.
-local function write_request(task, facts)
-  local request, named = '', {}
-  for name, value in pairs(facts) do
-    request = request .. (value and request_line(name, value) or '')
-  end
-  for _, address in ipairs(recipients_by_importance(task)) do
-    local line = request_line('to', address)
-    if #named == MAX_RECIPIENTS or #request + #line > MAX_REQUEST_BYTES then
-      return request .. request_line('more', true), named
+-- Calls CALLBACK with the first word of the answer, and the rest. FLAG is a further line, or nil.
+-- Rspamd defers a message that runs out of time, but refuses it if its score is high. That request must fail earlier.
+local function ask_page(task, page, flag, callback)
+  local request = page.request .. (flag and request_line(flag, true) or '')
+  local options = {}
+  if task:get_metric_action() == 'reject' then
+    options.timeout = task:get_timeval(true) + DEADLINE_S - rspamd_util.get_time()
+    if options.timeout <= 0 then
+      return roost.defer(task, 'The mail filter has run out of time; try again later')
     end
-    request = request .. line
-    table.insert(named, address)
   end
-  return request, named
+  roost.lookup(task, 'verdict', request, function(value) callback(assert(value):match('^(%l+) ?(.*)$')) end, options)
+end
+
+-- Calls CALLBACK with whether any page accepts the message. The trace records nothing of this.
+local function with_acceptance(task, pages, callback)
+  local function try(index)
+    if index > #pages then
+      return callback(false)
+    end
+    ask_page(task, pages[index], 'trial', function(action)
+      if action ~= 'refuse' then
+        return callback(true)
+      end
+      try(index + 1)
+    end)
+  end
+  try(1)
+end
+
+local function add_to_answer(answer, page, action, rest)
+  if action == 'refuse' then
+    answer.is_refused = true
+    answer.text = answer.text or rest:match('.+')
+    return
+  end
+  answer.has_accepting_page = true
+  answer.is_allowed = answer.is_allowed and action == 'allow'
+  answer.is_local = answer.is_local or rest:find('local') ~= nil
+  for sign, position in rest:gmatch('([+-])(%d+)') do
+    answer.may_forward[page.addresses[tonumber(position)]] = sign == '+'
+  end
+end
+
+-- Calls CALLBACK with the sum of all pages' answers, which is a refusal if any page refuses.
+local function with_answer(task, pages, flag, callback)
+  local answer = { is_allowed = true, may_forward = {} }
+  local function ask(index)
+    if index > #pages then
+      return callback(answer)
+    end
+    ask_page(task, pages[index], flag, function(action, rest)
+      add_to_answer(answer, pages[index], action, rest)
+      ask(index + 1)
+    end)
+  end
+  ask(1)
 end
 
 -- Calls CALLBACK with a table. After `is_refused` it may have the reply's `text`. Otherwise `is_allowed` means that all
 -- recipients allow the sender, and `is_local` that one is the site's. `may_forward` has true or false for each recipient
 -- whose forwarding a rule decides.
 function verdict.ask(task, facts, callback)
-  local request, named = write_request(task, facts)
-  roost.lookup(task, 'verdict', request, function(value)
-    local action, rest = assert(value):match('^(%l+) ?(.*)$')
-    if action == 'refuse' then
-      return callback { is_refused = true, text = rest ~= '' and rest or nil }
-    end
-    local answer = { is_allowed = action == 'allow', is_local = rest:find('local') ~= nil, may_forward = {} }
-    for sign, position in rest:gmatch('([+-])(%d+)') do
-      answer.may_forward[named[tonumber(position)]] = sign == '+'
-    end
-    callback(answer)
+  local pages = write_pages(task, facts)
+  if #pages == 1 or not facts.incoming then
+    return with_answer(task, pages, nil, callback)
+  end
+  -- Incoming mail is refused only if all pages refuse it, and each page needs that outcome for the trace.
+  with_acceptance(task, pages, function(is_accepted)
+    with_answer(task, pages, is_accepted and 'accepted' or nil, function(answer)
+      if answer.is_refused and answer.has_accepting_page then -- a rule has just changed, or the frontend is older
+        return roost.defer(task, 'The rules of the mail system are changing; try again later')
+      end
+      callback(answer)
+    end)
   end)
 end
 

@@ -66,7 +66,7 @@ layer_uses = {
   'engine/store/changes': ['base', 'names', 'kv', 'common', 'journal', 'pack', 'index', 'entries', 'core'],
   'engine/store/view': ['base', 'names', 'mupdate', 'kv', 'grants', 'common', 'journal', 'pack', 'index', 'entries', 'core'],
   'engine/store/body': ['base', 'kv', 'common', 'journal', 'pack', 'archive', 'index', 'entries', 'core', 'view'],
-  'engine/store/transfer': ['base', 'names', 'kv', 'common', 'journal', 'pack', 'objects', 'archive', 'index', 'entries', 'core', 'view', 'body'],
+  'engine/store/transfer': ['base', 'mime', 'names', 'kv', 'common', 'journal', 'pack', 'objects', 'archive', 'index', 'entries', 'core', 'view', 'body'],
   'engine/store/salvage': ['base', 'names', 'kv', 'common', 'journal', 'pack', 'archive', 'index', 'entries', 'core', 'changes', 'view', 'body', 'transfer'],
   'engine/store/open': ['base', 'kv', 'common', 'journal', 'pack', 'index', 'entries', 'core', 'changes', 'view', 'transfer', 'salvage'],
   'engine/store/tool': ['base', 'names', 'kv', 'common', 'journal', 'pack', 'objects', 'archive', 'index', 'entries', 'core', 'changes', 'view', 'transfer', 'salvage', 'open'],

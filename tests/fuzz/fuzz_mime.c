@@ -6,6 +6,7 @@
 #include "fuzz.h"
 #include "fuzz_imap_string.h"
 #include "mime_private.h"
+#include "mime_kept.h"
 #include "mime_sort_keys.h"
 
 static const struct mime_limits limits = { .parts = 20, .depth = 6, .header = 1000 };
@@ -111,6 +112,24 @@ static void check_sort_keys(struct bytes blob)
 	buffer_fini(&keys);
 }
 
+/* HEADER is that of BLOB's message, if its p is set. */
+static void check_kept_fields(struct bytes blob, struct bytes header)
+{
+	const struct bytes names[] = { BYTES_LIT("to"), BYTES_LIT("content-type"), BYTES_LIT("X-A") };
+	struct buffer picked = { 0 }, expected = { 0 };
+	struct mime_field_request request;
+	struct mime_kept kept;
+
+	mime_field_request_init(&request, names, 3);
+	if (!mime_blob_kept(blob, &kept) || !mime_kept_answers(&kept, &request))
+		return;
+	mime_kept_pick(&kept, &request, &picked);
+	mime_header_fields(&expected, header, names, 3, false);
+	FUZZ_CHECK(header.p == NULL || bytes_equal(buffer_bytes(&picked), buffer_bytes(&expected)));
+	buffer_fini(&picked);
+	buffer_fini(&expected);
+}
+
 static void try_as_blob(struct bytes blob)
 {
 	static const uint32_t paths[] = { 1, 2, 1, 1 };
@@ -118,6 +137,7 @@ static void try_as_blob(struct bytes blob)
 	struct bytes text;
 
 	check_sort_keys(blob);
+	check_kept_fields(blob, BYTES_NONE);
 	if (mime_blob_preview(blob, &text))
 		fuzz_touch(text);
 	fuzz_touch(mime_blob_envelope(blob));
@@ -195,6 +215,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	else
 		check_part(&t, root);
 	check_fields(mime_header_of(t.message));
+	check_kept_fields(t.blob, bytes_sub(t.message, 0, root->header_len));
 	FUZZ_CHECK(!mime_blob_is_old(t.blob));
 	(void)mime_text_contains(t.message, &limits, BYTES_LIT("a b"), true);
 	check_preview(t.message, t.blob);

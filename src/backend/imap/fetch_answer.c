@@ -155,33 +155,28 @@ static bool find_section(struct fetch_answer *o, const struct part_spec *spec, s
 	return part_find(spec, o->msg.size, blob, place_r);
 }
 
-/* Whether all fields of ITEM are kept beside the message: *fields_r is lent as long as the view. */
-static bool has_kept_fields(struct fetch_answer *o, const struct fetch_item *item, struct bytes *fields_r)
+/* Whether the structure has all fields of ITEM. *KEPT_R is lent as long as the view. */
+static bool has_kept_fields(struct fetch_answer *o, const struct fetch_item *item, struct mime_kept *kept_r)
 {
-	int64_t sent;
-
 	if (item->kind != SECTION_FIELDS || item->part_count > 0)
 		return false;
-	for (size_t i = 0; i < item->field_count; i++) {
-		if (!mime_is_kept_field(item->fields[i]))
-			return false;
-	}
-	return mime_blob_header(blob_of(o), fields_r, &sent);
+	if (o->request.names != item->fields || o->request.count != item->field_count)
+		mime_field_request_init(&o->request, item->fields, item->field_count);
+	return mime_blob_kept(blob_of(o), kept_r) && mime_kept_answers(kept_r, &o->request);
 }
 
-static void write_kept_fields(struct fetch_answer *o, const struct fetch_item *item, struct bytes fields)
+static void write_kept_fields(struct fetch_answer *o, const struct fetch_item *item, const struct mime_kept *kept)
 {
 	const struct part_spec spec = fetch_part_spec(item);
-	struct buffer picked = { 0 };
 	struct body_range range;
 
-	mime_header_fields(&picked, fields, item->fields, item->field_count, false);
-	o->work += fields.n + item->text.n;
-	range = part_window(&spec, (struct body_range){ 0, picked.n });
+	buffer_clear(&o->picked);
+	mime_kept_pick(kept, &o->request, &o->picked);
+	o->work += kept->basic.n + kept->extension.n + item->text.n;
+	range = part_window(&spec, (struct body_range){ 0, o->picked.n });
 	write_label(o, item);
 	begin_string(o, range.len);
-	buffer_add(&o->line, bytes_sub(buffer_bytes(&picked), (size_t)range.off, (size_t)range.len));
-	buffer_fini(&picked);
+	buffer_add(&o->line, bytes_sub(buffer_bytes(&o->picked), (size_t)range.off, (size_t)range.len));
 }
 
 /* The size of the open section is known: write what precedes its bytes. */
@@ -210,13 +205,13 @@ static void begin_section(struct fetch_answer *o, const struct fetch_item *item)
 {
 	const struct part_spec spec = fetch_part_spec(item);
 	struct part_place place;
-	struct bytes fields;
+	struct mime_kept fields;
 
 	if (!find_section(o, &spec, &place)) {
 		write_label(o, item);
 		buffer_add_str(&o->line, item->type == FETCH_BINARY_SIZE ? "0" : "NIL");
 	} else if (has_kept_fields(o, item, &fields)) {
-		write_kept_fields(o, item, fields);
+		write_kept_fields(o, item, &fields);
 	} else if (!o->omits_bodies && find_body(o)) {
 		part_open(&o->section, &o->reader, &o->body, &spec, &place);
 		o->item_phase = FETCH_MEASURING;
@@ -415,6 +410,7 @@ static void add_needed_by(struct fetch_answer *o, const struct fetch_item *item)
 	const struct fetch_item *section = as_section(item);
 	struct part_spec spec;
 	struct part_place place;
+	struct mime_kept fields;
 	struct bytes kept;
 
 	o->work += FETCH_ITEM_WORK;
@@ -424,7 +420,7 @@ static void add_needed_by(struct fetch_answer *o, const struct fetch_item *item)
 	if (section == NULL)
 		return;
 	spec = fetch_part_spec(section);
-	if (!find_section(o, &spec, &place) || has_kept_fields(o, section, &kept))
+	if (!find_section(o, &spec, &place) || has_kept_fields(o, section, &fields))
 		return;
 	add_needed(o, place.header);
 	add_needed(o, place.source);
@@ -676,6 +672,7 @@ void fetch_answer_flush(struct fetch_answer *o)
 		buffer_drop_front(&o->line, o->start);
 		o->start = 0;
 	}
+	buffer_fini(&o->picked);
 	o->has_blob = false;
 	o->work = 0;
 }
@@ -684,6 +681,7 @@ void fetch_answer_fini(struct fetch_answer *o)
 {
 	stop_reading(o);
 	buffer_fini(&o->line);
+	buffer_fini(&o->picked);
 }
 
 void fetch_answer_want(struct fetch_wanted *w, const struct fetch_item *items, size_t count)

@@ -10,6 +10,7 @@
 
 #include "imap_session.h"
 #include "intent.h"
+#include "mime_kept.h"
 #include "part_reader.h"
 
 /* What is wanted of each message. */
@@ -33,6 +34,8 @@ struct fetch_answer {
 	bool omits_bodies;  /* items that need the message's bytes are left out */
 	struct buffer line; /* not sent yet: complete responses, then the present one from START on */
 	size_t start;
+	struct mime_field_request request; /* of the HEADER.FIELDS that was written last */
+	struct buffer picked;              /* its fields */
 
 	/* The present response. */
 	enum { FETCH_IDLE, FETCH_COLLECTING, FETCH_LOCATING, FETCH_PRELOADING, FETCH_VERIFYING, FETCH_STREAMING } phase;

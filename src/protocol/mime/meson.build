@@ -14,6 +14,7 @@ layer_sources += files(
   'mime_header.c',
   'mime_headline.c',
   'mime_html.c',
+  'mime_kept.c',
   'mime_line_ends.c',
   'mime_loose.c',
   'mime_params.c',

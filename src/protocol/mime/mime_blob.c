@@ -6,13 +6,15 @@
  * is older than that: u64 time it was sent, u32 length and bytes of the fields that are often asked for; length
  * 0xffffffff: they are too long to be kept. Then, unless it is older than that: u32 length and bytes of the preview;
  * then, unless it is older than that or written for older members: u32 length and bytes of the message's id; then,
- * if it came from Cyrus: u32 length and bytes of its ids there (cyrus_ids.h); then,
+ * if it came from Cyrus: u32 length and bytes of its ids there (cyrus_ids.h); then, unless it is older than that or
+ * has no fields: the byte 0xfe, and u32 length and bytes of the extension (mime_kept.h); then,
  * unless it is older than that, the mark: which generation of the parser has made it. */
 #include "mime_private.h"
 
 #include <string.h>
 
 #include "cyrus_ids.h"
+#include "mime_kept.h"
 
 #define VERSION 1
 #define NO_PARENT UINT32_MAX
@@ -25,6 +27,7 @@
 #define MARK BYTES_LIT("\xffparser")
 #define MARK_SIZE 8
 #define CYRUS_IDS_SIZE (CYRUS_EMAIL_ID_BYTES + 8)
+#define EXTENSION_TAG 0xfe /* neither the length of an id nor the mark begins with it */
 
 enum { IS_MULTIPART = 1, IS_MESSAGE = 2 };
 
@@ -73,31 +76,14 @@ static void note_lines(struct bytes message, struct mime_part *part)
 		note_lines(message, c);
 }
 
-static const char *const kept[] = { "From",       "To",      "Cc",         "Bcc",        "Reply-To",
-	                            "Sender",     "Subject", "Date",       "Message-ID", "In-Reply-To",
-	                            "References", "List-Id", "Importance", "X-Priority" };
-#define KEPT_COUNT (sizeof(kept) / sizeof(kept[0]))
-
-bool mime_is_kept_field(struct bytes name)
+/* IS_WHOLE: HEADER is no longer than what is looked at. EXTENSION gets nothing unless the fields are kept. */
+static void write_kept(struct buffer *to, struct bytes header, bool is_whole, struct buffer *extension)
 {
-	for (size_t i = 0; i < KEPT_COUNT; i++) {
-		if (bytes_equal_nocase_str(name, kept[i]))
-			return true;
-	}
-	return false;
-}
-
-/* IS_WHOLE: HEADER is no longer than what is looked at. */
-static void write_kept(struct buffer *to, struct bytes header, bool is_whole)
-{
-	struct bytes names[KEPT_COUNT];
 	struct buffer fields = { 0 };
 	int64_t sent, day;
 
-	for (size_t i = 0; i < KEPT_COUNT; i++)
-		names[i] = bytes_of(kept[i]);
 	if (is_whole)
-		mime_header_fields(&fields, header, names, KEPT_COUNT, false);
+		mime_kept_write(header, &fields, extension);
 	if (is_whole && fields.n <= KEPT_MAX) {
 		if (!mime_date(mime_field(header, "Date"), &sent, &day))
 			sent = INT64_MIN;
@@ -106,8 +92,17 @@ static void write_kept(struct buffer *to, struct bytes header, bool is_whole)
 	} else {
 		buffer_add_u64le(to, (uint64_t)INT64_MIN);
 		buffer_add_u32le(to, NOT_KEPT);
+		buffer_clear(extension);
 	}
 	buffer_fini(&fields);
+}
+
+static void add_extension(struct buffer *blob, struct bytes extension)
+{
+	if (extension.n == 0)
+		return;
+	buffer_add_u8(blob, EXTENSION_TAG);
+	buffer_add_bytes32(blob, extension);
 }
 
 static void add_mark(struct buffer *blob)
@@ -122,15 +117,10 @@ static unsigned generation_of(struct bytes blob)
 	return blob.n >= MARK_SIZE && bytes_starts(bytes_from(blob, blob.n - MARK_SIZE), MARK) ? blob.p[blob.n - 1] : 0;
 }
 
-static struct bytes without_mark(struct bytes blob)
-{
-	return generation_of(blob) == 0 ? blob : bytes_sub(blob, 0, blob.n - MARK_SIZE);
-}
-
 void mime_blob_write(struct buffer *to, struct bytes message, const struct mime_limits *limits)
 {
 	struct arena a = { 0 };
-	struct buffer text = { 0 };
+	struct buffer text = { 0 }, extension = { 0 };
 	struct mime_part *root = mime_parse(message, limits, &a);
 	size_t count_at;
 	uint32_t count = 0;
@@ -150,11 +140,14 @@ void mime_blob_write(struct buffer *to, struct bytes message, const struct mime_
 	buffer_add_u32le(to, 0);
 	write_part(to, root, NO_PARENT, &count);
 	buffer_set_u32le(to, count_at, count);
-	write_kept(to, bytes_sub(message, root->header_off, root->header_len), root->header_len <= limits->header);
+	write_kept(to, bytes_sub(message, root->header_off, root->header_len), root->header_len <= limits->header,
+	           &extension);
 	buffer_clear(&text);
 	mime_preview_of(message, root, &text);
 	buffer_add_bytes32(to, buffer_bytes(&text));
+	add_extension(to, buffer_bytes(&extension));
 	add_mark(to);
+	buffer_fini(&extension);
 	buffer_fini(&text);
 	arena_fini(&a);
 }
@@ -266,11 +259,92 @@ bool mime_blob_preview(struct bytes blob, struct bytes *text_r)
 	return read_preview(blob, &c, text_r);
 }
 
+/* C is behind the preview. It is then at the extension, at the mark, or at the end. */
+static void skip_ids(struct cursor *c)
+{
+	struct bytes id;
+
+	if (cursor_peek(c) == MIME_ID_SIZE)
+		(void)cursor_bytes32(c, MIME_ID_SIZE, &id);
+	if (cursor_peek(c) == CYRUS_IDS_SIZE)
+		(void)cursor_bytes32(c, CYRUS_IDS_SIZE, &id);
+}
+
+/* BLOB without its extension and its mark. */
+static struct bytes through_ids(struct bytes blob)
+{
+	struct bytes preview;
+	struct cursor c;
+
+	if (!read_preview(blob, &c, &preview))
+		return blob;
+	skip_ids(&c);
+	return bytes_sub(blob, 0, blob.n - cursor_left(&c));
+}
+
+/* Insert FIELD behind the ids that BLOB has, and free it. */
+static void insert_behind_ids(struct buffer *blob, struct buffer *field)
+{
+	const size_t at = through_ids(buffer_bytes(blob)).n;
+
+	buffer_add(field, bytes_from(buffer_bytes(blob), at));
+	blob->n = at;
+	buffer_add(blob, buffer_bytes(field));
+	buffer_fini(field);
+}
+
+bool mime_blob_kept(struct bytes blob, struct mime_kept *k_r)
+{
+	struct bytes preview, extension;
+	struct cursor c;
+	uint64_t sent;
+
+	*k_r = (struct mime_kept){ 0 };
+	if (!skip_parts(blob, &c) || !cursor_u64le(&c, &sent) || !cursor_bytes32(&c, KEPT_MAX, &k_r->basic))
+		return false;
+	if (!cursor_bytes32(&c, PREVIEW_MAX, &preview))
+		return true;
+	skip_ids(&c);
+	if (cursor_take(&c, EXTENSION_TAG) && cursor_bytes32(&c, UINT32_MAX, &extension))
+		k_r->extension = extension;
+	return true;
+}
+
+bool mime_blob_lacks_extension(struct bytes blob)
+{
+	struct bytes preview;
+	struct mime_kept k;
+
+	if (!mime_blob_kept(blob, &k) || k.extension.n > 0)
+		return false;
+	return mime_blob_preview(blob, &preview); /* the extension follows it */
+}
+
+bool mime_blob_extend(struct buffer *blob, struct bytes header)
+{
+	struct buffer basic = { 0 }, extension = { 0 }, field = { 0 };
+	struct mime_kept k;
+	bool fits;
+
+	(void)mime_blob_kept(buffer_bytes(blob), &k);
+	mime_kept_write(header, &basic, &extension);
+	/* The extension has positions in the basic lines, which an older parser may have chosen differently. */
+	fits = extension.n > 0 && bytes_equal(k.basic, buffer_bytes(&basic));
+	if (fits) {
+		add_extension(&field, buffer_bytes(&extension));
+		insert_behind_ids(blob, &field);
+	}
+	buffer_fini(&basic);
+	buffer_fini(&extension);
+	return fits;
+}
+
 void mime_blob_add_id(struct buffer *blob, const uint8_t *id)
 {
-	blob->n -= MARK_SIZE;
-	buffer_add_bytes32(blob, bytes_make(id, MIME_ID_SIZE));
-	add_mark(blob);
+	struct buffer field = { 0 };
+
+	buffer_add_bytes32(&field, bytes_make(id, MIME_ID_SIZE));
+	insert_behind_ids(blob, &field);
 }
 
 const uint8_t *mime_blob_id(struct bytes blob)
@@ -284,11 +358,12 @@ const uint8_t *mime_blob_id(struct bytes blob)
 
 void mime_blob_add_cyrus_ids(struct buffer *blob, const struct cyrus_ids *ids)
 {
-	blob->n -= MARK_SIZE;
-	buffer_add_u32le(blob, CYRUS_IDS_SIZE);
-	buffer_add(blob, bytes_make(ids->email, sizeof(ids->email)));
-	buffer_add_u64le(blob, ids->thread);
-	add_mark(blob);
+	struct buffer field = { 0 };
+
+	buffer_add_u32le(&field, CYRUS_IDS_SIZE);
+	buffer_add(&field, bytes_make(ids->email, sizeof(ids->email)));
+	buffer_add_u64le(&field, ids->thread);
+	insert_behind_ids(blob, &field);
 }
 
 bool mime_blob_cyrus_ids(struct bytes blob, struct cyrus_ids *ids_r)
@@ -323,7 +398,8 @@ bool mime_blob_renew(struct buffer *to, struct bytes old, struct bytes message, 
 		mime_blob_add_id(to, id);
 	if (mime_blob_cyrus_ids(old, &ids))
 		mime_blob_add_cyrus_ids(to, &ids);
-	return !bytes_equal(without_mark(buffer_bytes(to)), without_mark(old));
+	/* An extension alone is not worth a RENEW entry, because summaries get it anyway. */
+	return !bytes_equal(through_ids(buffer_bytes(to)), through_ids(old));
 }
 
 /* Parts stand parents first: from row AT, find the child NUMBER of it. */

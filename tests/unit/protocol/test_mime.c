@@ -10,8 +10,6 @@
 
 #include "mime.h"
 
-#define MARK_SIZE 8 /* at the end of a blob */
-
 static const struct mime_limits limits = { 100, 20, 1 << 20 };
 
 static const char multipart[] = "From: \"Terry Gray\" <gray@cac.washington.edu>\r\n"
@@ -65,7 +63,7 @@ static void sections_are_found_by_their_numbers(void **state)
 	mime_blob_add_id(&blob, (const uint8_t *)"012345678901234567890123");
 	b = buffer_bytes(&blob);
 	assert_memory_equal(mime_blob_id(b), "012345678901234567890123", MIME_ID_SIZE);
-	assert_null(mime_blob_id(bytes_sub(b, 0, b.n - MARK_SIZE - 1)));
+	assert_null(mime_blob_id(bytes_sub(b, 0, (size_t)(mime_blob_id(b) - b.p) + MIME_ID_SIZE - 1)));
 	section(b, m, (uint32_t[]){ 1 }, 1, MIME_ALL, "one\r\ntwo");
 	section(b, m, (uint32_t[]){ 1 }, 1, MIME_MIME, "\r\n");
 	section(b, m, (uint32_t[]){ 1 }, 1, MIME_HEADER, NULL);
@@ -433,13 +431,13 @@ static void fields_are_kept_unless_they_are_long(void **state)
 	assert_true(bytes_equal_str(header, "Subject: a\r\n b\r\nDate: Mon, 23 Nov 2026 10:00:00 +0100\r\n\r\n"));
 	assert_int_equal(sent, 1795424400);
 	/* One from before the fields were kept, or one that is cut: nothing is kept. */
-	whole = blob.n - MARK_SIZE;
+	assert_true(mime_blob_preview(buffer_bytes(&blob), &preview) && bytes_equal_str(preview, "body"));
+	whole = (size_t)(preview.p - blob.p) + preview.n;
 	for (size_t n = 0; n < whole; n++) {
 		assert_false(mime_blob_preview(bytes_sub(buffer_bytes(&blob), 0, n), &preview));
 		assert_int_equal(mime_blob_header(bytes_sub(buffer_bytes(&blob), 0, n), &header, &sent),
 		                 n >= whole - 4 - 4);
 	}
-	assert_true(mime_blob_preview(buffer_bytes(&blob), &preview) && bytes_equal_str(preview, "body"));
 	assert_true(mime_is_kept_field(BYTES_LIT("SUBJECT")) && !mime_is_kept_field(BYTES_LIT("Received")));
 	buffer_add_str(&large, "Subject: x\r\nReferences:");
 	while (large.n < 9000)

@@ -12,6 +12,7 @@ unit_tests = {
   'durability': ['store', 'directory'],
   'entry': ['store'],
   'expunged': ['store', 'index'],
+  'extension': ['store', 'index', 'mime'],
   'imap_event': ['store'],
   'intent_rows': ['store'],
   'journal': ['store'],

@@ -74,6 +74,8 @@ bool compact_job_commit(struct store *s, struct compaction *c, struct pack_job *
 	}
 	if (j->o.is_summary && written > 0 && catalog_number(j->t, PACKS_SUMMARIZED) < c->asked)
 		catalog_put_number(j->t, PACKS_SUMMARIZED, c->asked);
+	if (j->o.is_summary && written > 0)
+		extending_note_job(j);
 	*is_committed_r = pack_job_commit(j, &c->why);
 	c->jobs_since_reclaim += written == 0 ? 0 : j->o.is_summary ? 1 : RECLAIM_AFTER_JOBS;
 	(void)segments_pace(s, c, written);

@@ -17,6 +17,7 @@ enum compact_step {
 	STEP_STRIP,     /* find the structures that can leave the index */
 	STEP_RECLAIM,   /* give back the space of superseded extents */
 	STEP_SWEEP,     /* remove dead items from packs */
+	STEP_EXTEND,    /* extend the summaries that an earlier release has made */
 };
 
 struct old_segment {
@@ -54,6 +55,14 @@ struct recent_packing {
 	lsn_t target;                       /* the last entry of the current round; 0: there is none */
 	lsn_t finished;                     /* the target of the last complete round */
 	uint64_t sampled_ms, sampled_bytes; /* what the journal had written at that time */
+};
+
+/* compact_extend.c */
+#define PACKS_EXTENDED "extended" /* in the catalog: the packs of summaries below this one need no extensions */
+struct extending {
+	struct pack_key at; /* the pass continues here */
+	uint64_t messages;  /* that it has extended */
+	bool is_complete;
 };
 
 /* compact_sweep.c */
@@ -115,6 +124,7 @@ struct compaction {
 
 	struct summarizing summarizing;
 	struct recent_packing recent;
+	struct extending extending;
 	struct sweep sweep;
 	lsn_t renewal; /* INDEX_RENEWAL, which has not changed since RENEWAL_MS */
 	uint64_t renewal_ms;
@@ -203,6 +213,20 @@ void summaries_fini(struct summarizing *m);
 /* Bring the extent E in line with its mailbox. IS_DAMAGED: all its items are made again. Returns the work, in items. */
 size_t summaries_revise(struct store *s, struct compaction *c, struct pack_job *j, const struct extent *e,
                         bool is_damaged);
+
+/* ---- compact_extend.c ---- */
+
+struct message_lookup;
+struct summary;
+/* If S, the summary of M, lacks the extension of mime_kept.h, add it from the message's header. S may then point into
+ * STRUCTURE. False: S has the same content as before. */
+bool summary_extend(struct message_lookup *l, mailbox_id_t mailbox, const struct message *m, struct summary *s,
+                    struct buffer *structure);
+/* J has written a pack of summaries, and is about to be committed. */
+void extending_note_job(struct pack_job *j);
+/* Writer's thread. */
+bool extending_is_due(struct store *s, struct compaction *c, const struct store_compact_options *o);
+bool extending_step(struct store *s, struct compaction *c);
 
 /* ---- compact_sweep.c ---- */
 

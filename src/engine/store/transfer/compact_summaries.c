@@ -94,7 +94,8 @@ struct summary_batch {
 	struct journal_pin pin;
 	struct message_lookup lookup;
 	uint64_t renewal;
-	struct buffer changes; /* struct pack_change each */
+	struct buffer changes;   /* struct pack_change each */
+	struct buffer structure; /* for summary_extend() */
 
 	/* New summaries cannot be read before their job is committed, so their sort keys are made along with them. */
 	bool prepares_keys;
@@ -124,6 +125,7 @@ static void batch_end(struct summary_batch *b)
 	kv_end(&b->lookup.t);
 	journal_unpin(&b->lookup.store->journal, &b->pin);
 	buffer_fini(&b->changes);
+	buffer_fini(&b->structure);
 	buffer_fini(&b->prepared);
 }
 
@@ -179,6 +181,8 @@ static bool load_summary(void *arg, uint64_t uid, struct pack_item *item)
 
 	if (!exists || lookup_summary(&b->lookup, b->mailbox, m.body, &summary, NULL) != STORE_OK)
 		summary = (struct summary){ .home = b->mailbox };
+	else
+		(void)summary_extend(&b->lookup, b->mailbox, &m, &summary, &b->structure);
 	if (exists && (!catalog_home(b->job->t, m.body, &home) || (!home.is_packed && home.owner != b->mailbox)))
 		catalog_put_home(b->job->t, m.body, &(struct catalog_home){ .owner = b->mailbox });
 	summary_write(&item->bytes, b->mailbox, &summary);

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'compact_extend.c',
   'compact_packs.c',
   'compact_recent.c',
   'compact_segments.c',

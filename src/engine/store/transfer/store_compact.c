@@ -145,7 +145,11 @@ static enum compact_step choose_step(struct store *s, struct compaction *c, cons
 	/* A sweep must not wait for the end of a long conversion, or for a step that keeps failing. */
 	if (has_sweep && (step == STEP_NONE || (c->step != STEP_SWEEP && (!o->is_thorough || !c->is_ok))))
 		return STEP_SWEEP;
-	return step == STEP_NONE && has_summaries ? STEP_SUMMARIES : step;
+	if (step != STEP_NONE)
+		return step;
+	if (has_summaries)
+		return STEP_SUMMARIES;
+	return packs && extending_is_due(s, c, o) ? STEP_EXTEND : STEP_NONE;
 }
 
 /* It may have been repaired, or its message may have been removed. */
@@ -240,6 +244,8 @@ static bool run_step(struct store *s, struct compaction *c)
 		return reclaiming_step(s, c, c->lacks_space, &is_done);
 	case STEP_SWEEP:
 		return sweep_step(s, c);
+	case STEP_EXTEND:
+		return extending_step(s, c);
 	case STEP_NONE:
 		break;
 	}

@@ -1,9 +1,13 @@
 /* part_reader.c - both passes cut the source into the same pieces, so they produce the same bytes. A filter that
- * cannot use the end of a piece leaves it, and it is read again with the next one. */
+ * cannot use the end of a piece leaves it, and it is read again with the next one.
+ *
+ * A filter's result cannot be entered in the middle. So the second pass begins where the first has reached the window,
+ * and the first begins at a bookmark if there is one. Both are ends of pieces, so the cuts stay the same. */
 #include "part_reader.h"
 
 #include <string.h>
 
+#include "alloc.h"
 #include "body_suspect.h"
 #include "mail_client.h"
 
@@ -38,7 +42,8 @@ bool part_find(const struct part_spec *spec, uint32_t size, struct bytes structu
 
 static void rewind_pass(struct part_reader *r)
 {
-	r->pass = (struct part_pass){ .at = r->place.source.off, .decoder.encoding = r->encoding };
+	r->start = (struct part_pass){ .at = r->place.source.off, .decoder.encoding = r->encoding };
+	r->pass = r->start;
 }
 
 void part_open(struct part_reader *r, struct body_reader *reader, const struct body_handle *body,
@@ -56,6 +61,32 @@ void part_open_range(struct part_reader *r, struct body_reader *reader, const st
                      struct body_range range)
 {
 	part_open(r, reader, body, &(struct part_spec){ .window = BODY_ALL }, &(struct part_place){ .source = range });
+}
+
+void part_use_bookmark(struct part_reader *r, struct part_bookmark **bookmark)
+{
+	if (*bookmark == NULL)
+		*bookmark = must_calloc(1, sizeof(**bookmark));
+	r->bookmark = *bookmark;
+}
+
+static void continue_at_bookmark(struct part_reader *r)
+{
+	const struct part_bookmark *b = r->bookmark;
+
+	if (b == NULL || b->body != r->body.id || b->hash != r->body.hash)
+		return;
+	if (b->source.off != r->place.source.off || b->source.len != r->place.source.len)
+		return;
+	if (b->pass.decoder.encoding == r->encoding && b->pass.made <= r->spec.window.off)
+		r->pass = r->start = b->pass;
+}
+
+/* LAST_PIECE is where the piece with the end of the window begins. */
+static void set_bookmark(struct part_reader *r, const struct part_pass *last_piece)
+{
+	if (r->bookmark != NULL)
+		*r->bookmark = (struct part_bookmark){ r->body.hash, r->body.id, r->place.source, *last_piece };
 }
 
 void part_close(struct part_reader *r)
@@ -208,14 +239,17 @@ static enum body_result read_encoding(struct part_reader *r, struct fault *why)
 	if (r->encoding == MIME_IDENTITY) { /* the bytes before the window need not be read */
 		r->place.source = part_window(&r->spec, r->place.source);
 		r->spec.window.off = 0;
+		r->bookmark = NULL;
 	}
 	rewind_pass(r);
+	continue_at_bookmark(r);
 	return BODY_OK;
 }
 
 static enum body_result measure_piece(struct part_reader *r, struct fault *why)
 {
-	const bool is_first = r->pass.at == r->place.source.off;
+	const struct part_pass before = r->pass;
+	const bool is_first = before.at == r->start.at;
 	struct buffer piece = { 0 };
 	bool is_over = false;
 	const enum body_result result = r->spec.filter == PART_AS_STORED
@@ -228,8 +262,12 @@ static enum body_result measure_piece(struct part_reader *r, struct fault *why)
 		r->has_nul = true;
 	r->is_measured = result == BODY_OK && is_over;
 	r->has_size = r->has_size || r->is_measured;
-	if (r->is_measured)
-		rewind_pass(r);
+	if (r->is_measured) {
+		set_bookmark(r, &before);
+		r->pass = r->start;
+	} else if (r->spec.filter != PART_AS_STORED && r->pass.made <= r->spec.window.off) {
+		r->start = r->pass;
+	}
 	if (r->is_measured && is_first)
 		r->kept = piece;
 	else

@@ -51,6 +51,14 @@ struct part_pass {
 	bool is_in_field, keeps_field; /* a header field that is longer than a piece */
 };
 
+/* Where the last window of a decoded part has ended. It depends only on the bytes of the message. */
+struct part_bookmark {
+	uint64_t hash; /* of the message */
+	lsn_t body;
+	struct body_range source;
+	struct part_pass pass;
+};
+
 /* Zero-initialise. */
 struct part_reader {
 	struct part_place place;
@@ -69,8 +77,10 @@ struct part_reader {
 	bool has_encoding;
 	enum mime_encoding encoding;
 	struct part_pass pass;
-	uint64_t pending_end; /* of the piece that is being waited for; 0: there is none */
-	struct buffer kept;   /* the complete result, if measuring it took only one piece */
+	struct part_pass start;         /* the last known position that is not behind the start of the window */
+	struct part_bookmark *bookmark; /* borrowed; may be NULL */
+	uint64_t pending_end;           /* of the piece that is being waited for; 0: there is none */
+	struct buffer kept;             /* the complete result, if measuring it took only one piece */
 };
 
 /* Whether part_find() needs the message's structure. */
@@ -86,6 +96,9 @@ void part_open(struct part_reader *r, struct body_reader *reader, const struct b
 /* The same for RANGE of the message, as it is stored. */
 void part_open_range(struct part_reader *r, struct body_reader *reader, const struct body_handle *body,
                      struct body_range range);
+/* Let R, which was just opened for PART_DECODED, continue at *BOOKMARK if that is before its window in the same part,
+ * and leave its own end there. A *BOOKMARK that is NULL is allocated. The caller frees it after R's last read. */
+void part_use_bookmark(struct part_reader *r, struct part_bookmark **bookmark);
 /* It cancels READER's read. Harmless if R is closed. */
 void part_close(struct part_reader *r);
 

@@ -214,6 +214,8 @@ static void begin_section(struct fetch_answer *o, const struct fetch_item *item)
 		write_kept_fields(o, item, &fields);
 	} else if (!o->omits_bodies && find_body(o)) {
 		part_open(&o->section, &o->reader, &o->body, &spec, &place);
+		if (item->type == FETCH_BINARY && item->has_partial)
+			part_use_bookmark(&o->section, &o->s->selected->bookmark);
 		o->item_phase = FETCH_MEASURING;
 		if (o->section.has_size)
 			announce_section(o, item);

@@ -226,6 +226,7 @@ void selected_free(struct selected **boxp)
 	free(selected->gone);
 	free(selected->saved);
 	free(selected->recents);
+	free(selected->bookmark);
 	free(selected);
 }
 

@@ -40,12 +40,13 @@ struct selected {
 	size_t recent_count;
 	uint32_t *saved; /* owned; UIDs that SEARCH RETURN (SAVE) found, ascending (RFC 5182) */
 	size_t saved_count;
-	uint32_t keyword_stamp; /* of the last FLAGS response */
-	unsigned moves;         /* store_view_moves() when it was selected */
-	bool was_deleted;       /* when it was selected: an administrator looks into what is kept */
-	bool tags_are_new;      /* of CONTEXTS; likewise */
-	bool saved_is_new;      /* no ticket has it yet */
-	struct list contexts;   /* context.c's; owned; not a list before the first is added */
+	uint32_t keyword_stamp;         /* of the last FLAGS response */
+	unsigned moves;                 /* store_view_moves() when it was selected */
+	bool was_deleted;               /* when it was selected: an administrator looks into what is kept */
+	bool tags_are_new;              /* of CONTEXTS; likewise */
+	bool saved_is_new;              /* no ticket has it yet */
+	struct list contexts;           /* context.c's; owned; not a list before the first is added */
+	struct part_bookmark *bookmark; /* owned; NULL until a piece of a part is decoded */
 	struct ticket_sent sent;
 	bool is_behind; /* not all was told, as it was too much for one turn */
 };

@@ -207,11 +207,11 @@ static void begin_section(struct fetch_answer *o, const struct fetch_item *item)
 	struct part_place place;
 	struct mime_kept fields;
 
-	if (!find_section(o, &spec, &place)) {
+	if (has_kept_fields(o, item, &fields)) {
+		write_kept_fields(o, item, &fields);
+	} else if (!find_section(o, &spec, &place)) {
 		write_label(o, item);
 		buffer_add_str(&o->line, item->type == FETCH_BINARY_SIZE ? "0" : "NIL");
-	} else if (has_kept_fields(o, item, &fields)) {
-		write_kept_fields(o, item, &fields);
 	} else if (!o->omits_bodies && find_body(o)) {
 		part_open(&o->section, &o->reader, &o->body, &spec, &place);
 		if (item->type == FETCH_BINARY && item->has_partial)

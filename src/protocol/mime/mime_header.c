@@ -73,10 +73,10 @@ struct bytes mime_field(struct bytes header, const char *name)
 	return mime_next_named(&header, bytes_of(name), &body) ? body : BYTES_NONE;
 }
 
-static bool is_listed(struct bytes name, const struct bytes *names, size_t count)
+bool mime_is_listed(struct bytes name, const struct bytes *names, size_t count)
 {
 	for (size_t i = 0; i < count; i++) {
-		if (bytes_equal_nocase(name, names[i]))
+		if (name.n == names[i].n && bytes_equal_nocase(name, names[i]))
 			return true;
 	}
 	return false;
@@ -94,7 +94,7 @@ void mime_header_fields(struct buffer *to, struct bytes header, const struct byt
 		one = bytes_sub(before, 0, before.n - rest.n);
 		/* A malformed line that was skipped stands in front: begin at the field itself. */
 		one = bytes_make(name.p, (size_t)(one.p + one.n - name.p));
-		if (is_listed(name, names, count) != is_not) {
+		if (mime_is_listed(name, names, count) != is_not) {
 			buffer_add(to, one);
 			if (one.p[one.n - 1] != '\n')
 				buffer_add_str(to, "\r\n");

@@ -5,7 +5,7 @@
 #include "mime_kept.h"
 
 #include "cursor.h"
-#include "mime.h"
+#include "mime_private.h"
 
 #define MAX_OMITTED_NAMES UINT8_MAX
 #define MAX_FURTHER_BYTES 4096 /* a field that does not fit any more is left out */
@@ -42,23 +42,14 @@ static const struct bytes further_names[] = {
 	FIELD_NAME("X-Universally-Unique-Identifier"),
 };
 
-static bool is_among_names(struct bytes name, const struct bytes *names, size_t count)
-{
-	for (size_t i = 0; i < count; i++) {
-		if (name.n == names[i].n && bytes_equal_nocase(name, names[i]))
-			return true;
-	}
-	return false;
-}
-
 bool mime_is_kept_field(struct bytes name)
 {
-	return is_among_names(name, basic_names, sizeof(basic_names) / sizeof(basic_names[0]));
+	return mime_is_listed(name, basic_names, sizeof(basic_names) / sizeof(basic_names[0]));
 }
 
 static bool is_further_name(struct bytes name)
 {
-	return is_among_names(name, further_names, sizeof(further_names) / sizeof(further_names[0]));
+	return mime_is_listed(name, further_names, sizeof(further_names) / sizeof(further_names[0]));
 }
 
 /* FNV-1a of the name in lower case, folded to 16 bits. The result is stored. */

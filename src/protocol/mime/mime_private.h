@@ -12,6 +12,9 @@ static inline bool mime_is_space(uint8_t c)
 /* A string of an answer: NIL if p is NULL, quoted, or a literal. */
 void mime_write_nstring(struct buffer *to, struct bytes s);
 
+/* mime_header.c: whether a field's NAME is one of NAMES. */
+bool mime_is_listed(struct bytes name, const struct bytes *names, size_t count);
+
 /* charset_labels.c */
 struct charset {
 	enum charset_kind {

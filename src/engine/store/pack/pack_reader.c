@@ -3,6 +3,8 @@
 
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include "alloc.h"
 #include "cursor.h"
@@ -90,6 +92,7 @@ enum pack_result pack_seek(struct pack_reader *r, struct pack_key at, struct fau
 	enum pack_result result;
 
 	r->at = at;
+	r->lacks_block = false;
 	if (find_item(r))
 		return PACK_OK;
 	result = look_up_extent(r, why);
@@ -125,7 +128,8 @@ enum pack_result pack_find_home(struct pack_reader *r, lsn_t body, uint64_t *own
 
 uint64_t pack_last_in_block(const struct pack_reader *r, struct pack_key at)
 {
-	const struct extent *e = r->block != NULL && r->extent != NULL ? &r->extent->extent : NULL;
+	const bool knows_block = r->block != NULL || r->lacks_block;
+	const struct extent *e = knows_block && r->extent != NULL ? &r->extent->extent : NULL;
 	const struct extent_block *b = e != NULL ? &e->blocks[r->block_number] : NULL;
 	size_t last = r->item;
 
@@ -207,6 +211,14 @@ static void request_window(struct cached *file, const struct extent *e, const st
 	file_request(file->fd, w.start, w.end);
 }
 
+/* A cache that grows gets new pages, and one call for all of a block's is cheaper than a fault for each. */
+static void populate_block(const struct buffer *block)
+{
+	const uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE), before = (uintptr_t)block->p % page;
+
+	(void)madvise((void *)((uintptr_t)block->p - before), before + block->cap, MADV_POPULATE_WRITE);
+}
+
 static bool read_block(struct pack_reader *r, size_t number, struct buffer *to, struct fault *why)
 {
 	const struct extent *e = &r->extent->extent;
@@ -218,6 +230,8 @@ static bool read_block(struct pack_reader *r, size_t number, struct buffer *to, 
 
 	/* A buffer that grows would take up to twice the memory. */
 	*to = (struct buffer){ .p = must_alloc(b->size), .cap = b->size };
+	if (e->stream == PACK_SUMMARIES && !r->bypasses_cache)
+		populate_block(to);
 	if (ok)
 		request_window(file, e, b);
 	ok = ok && file_pread(file->fd, stored, b->stored, (off_t)(e->offset + b->offset), path, why) &&
@@ -242,7 +256,8 @@ static enum pack_result load_block(struct pack_reader *r, size_t number, struct 
 	r->block_number = number;
 	if (!r->bypasses_cache && (r->block = pack_cache_get(key)) != NULL)
 		return PACK_OK;
-	if (!r->may_wait)
+	r->lacks_block = !r->may_wait;
+	if (r->lacks_block)
 		return PACK_WOULD_WAIT;
 	r->block = pack_cache_new(key);
 	if (!read_block(r, number, &r->block->block, why)) {

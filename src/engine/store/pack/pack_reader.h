@@ -25,6 +25,7 @@ struct pack_reader {
 	struct pack_key at;
 	struct cached *extent, *block;
 	size_t item, block_number;
+	bool lacks_block; /* reading the item would have waited for that block */
 	uint64_t erasures;
 	struct buffer joined;
 };
@@ -34,7 +35,8 @@ void pack_reader_fini(struct pack_reader *r);
 enum pack_result pack_seek(struct pack_reader *r, struct pack_key at, struct fault *why);
 /* The owner of the extent with the message BODY. */
 enum pack_result pack_find_home(struct pack_reader *r, lsn_t body, uint64_t *owner_r, struct fault *why);
-/* If R has just read the item AT, the key of the last item that is complete in the same block; otherwise AT's key. */
+/* If R has just read the item AT, or would have waited for its block: the key of the last item that is complete in the
+ * same block. Otherwise AT's key. */
 uint64_t pack_last_in_block(const struct pack_reader *r, struct pack_key at);
 
 /* The following need a position. A range that is not within the item is damage. */

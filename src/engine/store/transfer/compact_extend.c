@@ -215,9 +215,11 @@ bool extending_step(struct store *s, struct compaction *c)
 		return ok;
 	c->extending.at = at;
 	c->extending.messages += st.extended;
-	if (!has_more)
+	if (!has_more) {
+		c->jobs_since_reclaim = RECLAIM_AFTER_JOBS; /* for the superseded extents */
 		log_event(LOG_INFO, "store.summaries.extended", LOG_STR("dir", s->dir),
 		          LOG_U64("messages", c->extending.messages));
+	}
 	(void)segments_pace(s, c, st.bytes_read);
 	return true;
 }

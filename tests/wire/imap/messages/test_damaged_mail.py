@@ -20,7 +20,7 @@ def member():
 
 
 def message(i, size=2000):
-    head = b"Subject: number %d\r\n\r\n" % i
+    head = b"Subject: number %d\r\nX-Other: o\r\n\r\n" % i
     line = b"mail%d " % i + b"x" * 60 + b"\r\n"
     return (head + b"begin%d\r\n" % i + line * (size // len(line) + 1))[:size - 2] + b"\r\n"
 

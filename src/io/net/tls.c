@@ -136,6 +136,18 @@ static int select_protocol(SSL *ssl, const unsigned char **out, unsigned char *o
 	return SSL_TLSEXT_ERR_OK;
 }
 
+/* A client dials only the cluster's daemons, for every login, and a system's preference for P-384 would triple the cost
+ * of that. Servers still enforce their system's policy. A list that this OpenSSL does not know changes nothing. */
+static void prefer_cheap_algorithms(SSL_CTX *ctx)
+{
+	/* OpenSSL 3.5 also has the post-quantum hybrid. A star sends a key share, which saves a round trip. */
+	if (SSL_CTX_set1_groups_list(ctx, "*X25519MLKEM768:*X25519:P-256:P-384:P-521") != 1)
+		(void)SSL_CTX_set1_groups_list(ctx, "X25519:P-256:P-384:P-521");
+	(void)SSL_CTX_set_ciphersuites(ctx,
+	                               "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256");
+	ERR_clear_error();
+}
+
 static SSL_CTX *make(bool is_server, const struct tls_files *t, struct fault *why)
 {
 	SSL_CTX *ctx = SSL_CTX_new(is_server ? TLS_server_method() : TLS_client_method());
@@ -162,6 +174,7 @@ static SSL_CTX *make(bool is_server, const struct tls_files *t, struct fault *wh
 		return ctx;
 	}
 	SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER, NULL);
+	prefer_cheap_algorithms(ctx);
 	tls_resume_enable(ctx);
 	if (t->ca_file == NULL ? SSL_CTX_set_default_verify_paths(ctx) != 1
 	                       : SSL_CTX_load_verify_locations(ctx, t->ca_file, NULL) != 1)

@@ -21,6 +21,8 @@ static char own[32], other[32]; /* each file has a key and its certificate for H
 static struct tls_context *server, *client;
 
 static int64_t clock_offset_s;
+static long last_group;
+static uint32_t last_cipher;
 
 int64_t __wrap_clock_wall_s(void);
 int64_t __wrap_clock_wall_s(void)
@@ -63,6 +65,10 @@ static enum handshake connect_to(const char *host, const char *address)
 		(void)SSL_read(far, &byte, 1);
 	}
 	result = !SSL_is_init_finished(near) ? REFUSED : SSL_session_reused(near) ? RESUMED : FULL;
+	if (result != REFUSED) {
+		last_group = SSL_get_negotiated_group(near);
+		last_cipher = SSL_CIPHER_get_id(SSL_get_current_cipher(near));
+	}
 	SSL_free(near);
 	SSL_free(far);
 	return result;
@@ -119,6 +125,13 @@ static void resuming_does_not_prolong_a_ticket(void **state)
 	assert_int_equal(connect_to(HOST, ADDRESS), FULL);
 }
 
+/* With OpenSSL 3.5 the group is the hybrid with ML-KEM, which has no NID. */
+static void a_client_chooses_cheap_algorithms(void **state)
+{
+	assert_true(last_group == NID_X25519 || (last_group & TLSEXT_nid_unknown) != 0);
+	assert_int_equal(last_cipher, TLS1_3_CK_AES_128_GCM_SHA256);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -126,6 +139,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_removed_authority_takes_its_tickets_along, begin, end),
 		cmocka_unit_test_setup_teardown(a_new_certificate_is_verified, begin, end),
 		cmocka_unit_test_setup_teardown(resuming_does_not_prolong_a_ticket, begin, end),
+		cmocka_unit_test_setup_teardown(a_client_chooses_cheap_algorithms, begin, end),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,6 +11,10 @@ def test_each_account_reaches_only_its_own_files(site):
     for account in "roost", "roost-mupdate", "_rspamd":
         site.host.fails(f"runuser -u {account} -- test -e /run/roost-login/socket")
     site.sh("runuser -u roost-frontend -- test -w /run/roost-login/socket -a ! -w /run/roost-login -a ! -w /run/roost-keys")
+    for account in "roost-mupdate", "_rspamd":
+        site.host.fails(f"runuser -u {account} -- test -x /run/roost-members")
+    site.sh("runuser -u roost-frontend -- test -x /run/roost-members -a ! -w /run/roost-members")
+    site.sh("test -n \"$(find /run/roost-members -type s)\"")
 
 
 def test_no_user_gets_the_name_of_the_frontends_account(site):

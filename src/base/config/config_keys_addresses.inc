@@ -100,6 +100,8 @@
 	  "Where roost status and roost top ask while the mupdate server is down: HOST:PORT of some daemons' admin_listen" },
 	{ "advertised_host", "BF", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RESTART | KEY_OF_DAEMON,
 	  "Host name or address at which other daemons connect to this one; without it, the addresses that this daemon listens at" },
+	{ "member_socket_dir", "BF", CONFIG_STRING, "/run/roost-members", 0, 0, NULL, KEY_RESTART | KEY_OF_DAEMON,
+	  "Directory of the UNIX sockets that replace TLS between a frontend and the members with the same advertised_host; none: always use TCP" },
 
 	/* The mupdate server as seen by its clients */
 	{ "mupdate_server", "MBFT", CONFIG_WORDS, NULL, 0, 0, NULL, KEY_RELOAD | KEY_SERVER | KEY_OF_DAEMON,

@@ -39,7 +39,7 @@ static enum imap_login_result authenticate(struct imap_login *g, struct conn *c,
 {
 	const struct config *cfg = g->config;
 	bool is_plain = auth_may_send_plain(cfg, conn_is_tls(c), conn_is_loopback(c)) &&
-	                (conn_is_tls(c) || !g->refuses_plain);
+	                (conn_ends_tls(c) || !g->refuses_plain);
 	const char *mechanism = is_plain ? "PLAIN" : "SCRAM-SHA-256";
 	enum imap_login_result result = IMAP_LOGIN_MORE;
 	struct buffer first = { 0 };

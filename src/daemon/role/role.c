@@ -12,6 +12,7 @@
 #include <unistd.h>
 #include <string.h>
 
+#include "advertised.h"
 #include "alerts.h"
 #include "certificate_watch.h"
 #include "clock.h"
@@ -142,6 +143,23 @@ static bool is_inner_service(const struct role *r, const struct role_service *s)
 	return !s->is_local && (r->class->kind != ROSTER_FRONTEND || strcmp(s->key, "lmtp_listen") == 0);
 }
 
+static void open_member_sockets(struct role *r)
+{
+	static const enum service for_frontends[] = { SERVICE_IMAP, SERVICE_LMTP, SERVICE_POP3, SERVICE_SIEVE };
+	struct services bound = { 0 }, advertised;
+
+	for (size_t i = 0; i < sizeof(for_frontends) / sizeof(for_frontends[0]); i++) {
+		const enum service s = for_frontends[i];
+		struct listener *l = r->listeners[row_of(r, service_key(s))];
+
+		if (l == NULL)
+			continue;
+		(void)services_set(&bound, s, bytes_of(listener_address(l)));
+		advertised = advertised_services(r->config, BYTES_NONE, &bound);
+		listener_add_member_socket(l, r->home, r->config, advertised.at[s]);
+	}
+}
+
 static bool open_listeners(struct role *r, struct fault *why)
 {
 	const struct role_service *s = r->class->services;
@@ -172,6 +190,8 @@ static bool open_listeners(struct role *r, struct fault *why)
 		if (r->takeover != NULL)
 			listener_pause(r->listeners[i]);
 	}
+	if (r->class->kind == ROSTER_MEMBER)
+		open_member_sockets(r);
 	return true;
 }
 

@@ -10,6 +10,7 @@
 #include "local_socket.h"
 #include "login_door.h"
 #include "login_oauth.h"
+#include "member_socket.h"
 #include "network_list.h"
 #include "role.h"
 #include "separation.h"
@@ -105,7 +106,8 @@ void role_examine(const struct role_class *class, const struct config *c, struct
 	static config_check_fn *const of_all[] = { check_certificate,         check_advertised,     login_service_check,
 		                                   events_check_config,       alerts_check_config,  network_lists_check,
 		                                   backup_agent_check_config, differing_keys_check, NULL };
-	static config_check_fn *const for_people[] = { check_own_oauth, balancers_check, trusted_proxies_check, NULL };
+	static config_check_fn *const for_people[] = { check_own_oauth, balancers_check, trusted_proxies_check,
+		                                       member_socket_check_config, NULL };
 	static const struct role_service inner[] = { { .key = "admin_listen" },
 		                                     { .key = "sync_listen" },
 		                                     { .key = "log_socket", .is_local = true },

@@ -325,7 +325,7 @@ static void try_look(void *arg)
 	k->look = l;
 	c->looks++;
 	outcomes_begin_login(c->fe->outcomes, k->name);
-	l->conn = conn_dial(c->fe->home, l->address, NULL, DIAL_MS, &look_events, l);
+	l->conn = frontend_dial(c->fe, c->fe->home, l->server, l->address, DIAL_MS, &look_events, l);
 }
 
 void capabilities_look(struct capabilities *c, struct bytes server)

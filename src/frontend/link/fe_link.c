@@ -155,6 +155,15 @@ struct imap_login frontend_imap_login(const struct frontend *fe, const char *ser
 		                    .on_refused = account_refused };
 }
 
+struct conn *frontend_dial(const struct frontend *fe, struct loop *loop, const char *server, const char *address,
+                           uint64_t timeout_ms, const struct conn_events *events, void *arg)
+{
+	/* A member must not be able to imitate a Cyrus server of its host. */
+	if (!locations_is_roost_server(fe->locations, bytes_of(server)))
+		return conn_dial(loop, address, NULL, timeout_ms, events, arg);
+	return conn_dial_member(loop, address, fe->config, timeout_ms, events, arg);
+}
+
 bool fe_link_log_in(struct fe_link *l, bool offers_tls, struct bytes mechanisms)
 {
 	const struct config *cfg = l->shard->fe->config;
@@ -323,7 +332,7 @@ void *fe_link_dial(const struct fe_link_protocol *protocol, struct fe_shard *sha
 	l->dialed_ms = loop_now_ms(shard->loop);
 	l->timeout_ms = protocol->login_ms;
 	list_push(&shard->links, &l->in_shard);
-	l->conn = conn_dial(shard->loop, address, NULL, LINK_DIAL_MS, &events, l);
+	l->conn = frontend_dial(shard->fe, shard->loop, server, address, LINK_DIAL_MS, &events, l);
 	if (locations_is_roost_server(shard->fe->locations, bytes_of(server)))
 		conn_allow_tls_resumption(l->conn);
 	if (user[0] != '\0')

@@ -100,6 +100,9 @@ void *fe_link_dial(const struct fe_link_protocol *protocol, struct fe_shard *sha
  * authenticate with the best of MECHANISMS (separated by spaces). Returns false, having done nothing, if only the last
  * step is left and no mechanism is usable. */
 bool fe_link_log_in(struct fe_link *l, bool offers_tls, struct bytes mechanisms);
+/* Connect to SERVER's master at ADDRESS without TLS, through its UNIX socket if it has one on this host. */
+struct conn *frontend_dial(const struct frontend *fe, struct loop *loop, const char *server, const char *address,
+                           uint64_t timeout_ms, const struct conn_events *events, void *arg);
 /* IMAP's login at SERVER for USER, or with "" for the frontend itself. It borrows the arguments. */
 struct imap_login frontend_imap_login(const struct frontend *fe, const char *server, const char *address,
                                       const char *user);

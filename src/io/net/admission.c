@@ -295,6 +295,12 @@ static void admission_arrive(void *arg)
 		admission_free(a);
 		return;
 	}
+	if (t->socket_peer.n > 0) {
+		char peer[NET_ADDRESS_MAX];
+
+		ip_address_write(&t->socket_peer, 0, peer, sizeof(peer));
+		conn_mark_member_socket(c, peer);
+	}
 	c->is_proxied = t->config != NULL && balancers_send_header(t->config, t->key, c->peer);
 	if (t->inner_config != NULL && !c->is_proxied && config_switch(t->inner_config, "strict_logins"))
 		check_inner_network(a);

@@ -3,6 +3,7 @@
 #define ROOST_NET_ADMISSION_H
 
 #include "conn_limits.h"
+#include "ip_address.h"
 #include "listener.h"
 
 /* What a listener was told (listener.h). All is lent until the loops have ended, but COUNT. */
@@ -19,7 +20,8 @@ struct admission_terms {
 	void *admit_arg;
 	listener_fn *called;
 	void *arg;
-	struct conn_count *count; /* the connection is counted there already */
+	struct ip_address socket_peer; /* empty, unless the client has come through a member's socket */
+	struct conn_count *count;      /* the connection is counted there already */
 };
 
 /* Make a connection of FD, which is given, on LOOP. It is handed to the service or closed. Any thread. */

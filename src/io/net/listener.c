@@ -20,6 +20,7 @@
 #include "local_socket.h"
 #include "log.h"
 #include "loop_private.h"
+#include "member_socket.h"
 #include "net_address.h"
 #include "resources.h"
 
@@ -31,6 +32,7 @@ struct door {
 	uv_poll_t poll;
 	struct listener *listener;
 	int fd;
+	bool is_member_socket;
 };
 
 struct listener {
@@ -106,8 +108,25 @@ static bool turn_away_with_spare(const struct door *d)
 	return fd >= 0 || rc == EAGAIN || rc == EWOULDBLOCK;
 }
 
-static void hand_over(struct listener *l, int fd)
+/* The client gets an address that it could also have by TCP, so that it passes no further rule on networks. No balancer
+ * connects here, and frontends have no limit for their address. */
+static struct admission_terms terms_of_member_socket(const struct listener *l)
 {
+	const struct bytes host = net_address_host(bytes_of(l->address));
+	struct admission_terms terms = l->terms;
+
+	if (net_address_is_any(l->address) || !ip_address_parse(host, &terms.socket_peer))
+		terms.socket_peer = (struct ip_address){ .bytes = { 127, 0, 0, 1 }, .n = 4 };
+	terms.config = NULL;
+	terms.admit = NULL;
+	return terms;
+}
+
+static void hand_over(const struct door *d, int fd)
+{
+	struct listener *l = d->listener;
+	const struct admission_terms terms = d->is_member_socket ? terms_of_member_socket(l) : l->terms;
+
 	if (atomic_load(&l->terms.count->open) >= l->max) {
 		turn_away(l, fd, CONN_LIMIT_TOTAL);
 		return;
@@ -119,7 +138,7 @@ static void hand_over(struct listener *l, int fd)
 	}
 	(void)atomic_fetch_add(&l->terms.count->open, 1);
 	(void)atomic_fetch_add(&l->terms.count->refs, 1);
-	admission_begin(l->to->at[l->next++ % l->to->count], fd, &l->terms);
+	admission_begin(l->to->at[l->next++ % l->to->count], fd, &terms);
 }
 
 static void on_readable(uv_poll_t *poll, int status, int events)
@@ -139,7 +158,7 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 		fd = accept_one(d);
 		rc = errno;
 		if (fd >= 0) {
-			hand_over(l, fd);
+			hand_over(d, fd);
 			continue;
 		}
 		if (rc == EAGAIN || rc == EWOULDBLOCK)
@@ -173,6 +192,18 @@ static size_t open_sockets(const char *addresses, int fds_r[NET_LISTEN_MAX], str
 	return fds_r[0] >= 0 ? 1 : 0;
 }
 
+static struct door *add_door(struct listener *l, struct loop *home, int fd)
+{
+	struct door *d = &l->doors[l->door_count++];
+
+	l->open_doors++;
+	d->listener = l;
+	d->fd = fd;
+	d->poll.data = d;
+	(void)uv_poll_init(loop_uv(home), &d->poll, fd);
+	return d;
+}
+
 static struct listener *new_listener(struct loop *home, const struct loops *to, const int *fds, size_t count,
                                      size_t max, listener_fn *called, void *arg)
 {
@@ -186,15 +217,8 @@ static struct listener *new_listener(struct loop *home, const struct loops *to, 
 	l->terms.count = must_calloc(1, sizeof(*l->terms.count));
 	atomic_store(&l->terms.count->refs, 1);
 	l->rest = timer_new(home, begin_accepting, l);
-	l->door_count = l->open_doors = count;
-	for (size_t i = 0; i < count; i++) {
-		struct door *d = &l->doors[i];
-
-		d->listener = l;
-		d->fd = fds[i];
-		d->poll.data = d;
-		(void)uv_poll_init(loop_uv(home), &d->poll, d->fd);
-	}
+	for (size_t i = 0; i < count; i++)
+		(void)add_door(l, home, fds[i]);
 	begin_accepting(l);
 	net_address_of(fds[0], l->address);
 	return l;
@@ -223,6 +247,19 @@ struct listener *listener_open_patient(const struct loops *to, int fd, size_t ma
 
 	l->is_held = is_held;
 	return l;
+}
+
+void listener_add_member_socket(struct listener *l, struct loop *home, const struct config *config, const char *address)
+{
+	int fd;
+
+	if (l->door_count == NET_LISTEN_MAX || !member_socket_applies(config, address))
+		return;
+	fd = member_socket_listen(config, address);
+	if (fd < 0)
+		return;
+	add_door(l, home, fd)->is_member_socket = true;
+	begin_accepting(l);
 }
 
 void listener_set_max(struct listener *l, size_t max)

@@ -31,6 +31,10 @@ struct listener *listener_open(struct loop *home, const struct loops *to, const 
  * set *IS_HELD, which must outlive the listener. */
 struct listener *listener_open_patient(const struct loops *to, int fd, size_t max, const atomic_bool *is_held,
                                        listener_fn *called, void *arg);
+/* Also accept at the UNIX socket of L's advertised ADDRESS (member_socket.h), if that can be opened. L must be a TCP
+ * listener without TLS, and its limit covers both. Before HOME runs. */
+void listener_add_member_socket(struct listener *l, struct loop *home, const struct config *config,
+                                const char *address);
 /* Take at most MAX connections from here on; those that are there stay. On the home loop's thread. L: NULL is allowed.
  */
 void listener_set_max(struct listener *l, size_t max);

@@ -13,6 +13,7 @@ layer_sources += files(
   'listener.c',
   'local_account.c',
   'local_socket.c',
+  'member_socket.c',
   'net_address.c',
   'net_interfaces.c',
   'net_cure.c',

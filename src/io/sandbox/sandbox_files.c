@@ -34,8 +34,9 @@
 #define FS_ON_FILES (LANDLOCK_ACCESS_FS_READ_FILE | LANDLOCK_ACCESS_FS_WRITE_FILE | FS_TRUNCATE)
 
 static const uint64_t rights_of_use[SANDBOX_USES] = {
-	[USE_READ] = FS_READING,  [USE_FILE] = FS_READING,    [USE_WRITE] = FS_WRITING,
-	[USE_STATE] = FS_WRITING, [USE_STORAGE] = FS_WRITING, [USE_SOCKET] = FS_LISTENING,
+	[USE_READ] = FS_READING,         [USE_FILE] = FS_READING,    [USE_WRITE] = FS_WRITING,
+	[USE_STATE] = FS_WRITING,        [USE_STORAGE] = FS_WRITING, [USE_SOCKET] = FS_LISTENING,
+	[USE_SOCKET_DIR] = FS_LISTENING,
 };
 
 struct ruleset {
@@ -146,7 +147,7 @@ static bool allow_path(const struct ruleset *r, const struct sandbox_path *p, st
 {
 	char real[PATH_MAX];
 
-	if (p->use == USE_READ || p->use == USE_WRITE || p->use == USE_STATE)
+	if (p->use == USE_READ || p->use == USE_WRITE || p->use == USE_STATE || p->use == USE_SOCKET_DIR)
 		return allow_inode(r, p->path, rights_of_use[p->use], why);
 	if (p->use == USE_STORAGE && strcmp(p->key, "login_socket") != 0 && !allow_later_mounts(r, p->path, why))
 		return false;

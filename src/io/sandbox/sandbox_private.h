@@ -17,12 +17,13 @@ enum sandbox_calls {
 
 /* A rule belongs to an inode. For anything that can be replaced, it therefore covers the directory above. */
 enum sandbox_use {
-	USE_READ,    /* a directory, or a file that stays */
-	USE_FILE,    /* is read, and may be replaced */
-	USE_WRITE,   /* a directory, or a device */
-	USE_STATE,   /* a directory that is written, and is created if it is missing */
-	USE_STORAGE, /* a directory that is written, and may be created or mounted later */
-	USE_SOCKET,  /* at which the process listens */
+	USE_READ,       /* a directory, or a file that stays */
+	USE_FILE,       /* is read, and may be replaced */
+	USE_WRITE,      /* a directory, or a device */
+	USE_STATE,      /* a directory that is written, and is created if it is missing */
+	USE_STORAGE,    /* a directory that is written, and may be created or mounted later */
+	USE_SOCKET,     /* at which the process listens */
+	USE_SOCKET_DIR, /* a directory in which it listens */
 	SANDBOX_USES
 };
 

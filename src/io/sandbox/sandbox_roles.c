@@ -41,7 +41,8 @@ static const struct sandbox_role sandbox_roles[] = {
 	             [USE_WRITE] = DAEMON_WRITES,
 	             [USE_STATE] = "configdirectory partition-",
 	             [USE_STORAGE] = "archive_url backup_url backup_test_directory",
-	             [USE_SOCKET] = "lmtpsocket" } },
+	             [USE_SOCKET] = "lmtpsocket",
+	             [USE_SOCKET_DIR] = "member_socket_dir" } },
 	{ .name = "frontend", .calls = CALLS_NETWORK | CALLS_STORAGE | CALLS_PROGRAMS, .is_daemon = true,
 	  .has_launcher = true, .has_successors = true,
 	  .paths = { [USE_READ] = DAEMON_READS "ldap_ca_dir tls_public_dir acme_challenge_dir",
@@ -82,6 +83,8 @@ void sandbox_add_path(struct sandbox_paths *to, const char *key, struct bytes pa
 	struct sandbox_path *p;
 
 	if (path.n == 0 || bytes_starts(path, BYTES_LIT("s3://")))
+		return;
+	if (use == USE_SOCKET_DIR && bytes_equal_str(path, "none"))
 		return;
 	p = arena_alloc(&to->arena, sizeof(*p));
 	*p = (struct sandbox_path){ to->first, arena_str(&to->arena, path), key, use };

@@ -162,7 +162,7 @@ static void describe_peer(struct conn *c)
 		(void)snprintf(c->peer, sizeof(c->peer), "%s:%u", host, ntohs(in->sin_port));
 	} else if (addr.ss_family == AF_UNIX) {
 		/* Received fields and the login throttle need an address. */
-		c->is_loopback = true;
+		c->is_unix = c->is_loopback = true;
 		(void)snprintf(c->peer, sizeof(c->peer), "127.0.0.1:0");
 	} else if (addr.ss_family == AF_INET6) {
 		const struct sockaddr_in6 *in = (const struct sockaddr_in6 *)&addr;
@@ -191,11 +191,19 @@ void conn_opened(struct conn *c)
 {
 	c->state = CONN_OPEN;
 	describe_peer(c);
-	(void)uv_tcp_nodelay(&c->tcp, 1);
+	if (!c->is_unix)
+		(void)uv_tcp_nodelay(&c->tcp, 1);
 	conn_life_begin(c);
 	c->opened_ms = c->last_ms = uv_now(loop_uv(c->loop));
 	conn_update_reading(c);
 	conn_mark_dirty(c);
+}
+
+void conn_mark_member_socket(struct conn *c, const char *peer)
+{
+	(void)snprintf(c->peer, sizeof(c->peer), "%s", peer);
+	c->is_loopback = false;
+	c->has_outer_tls = c->trusts_outer_tls = true;
 }
 
 void conn_set_events(struct conn *c, const struct conn_events *events, void *arg)

@@ -18,6 +18,7 @@
 #include "loop.h"
 #include "tls.h"
 
+struct config;
 struct conn;
 struct inflight;
 struct inflight_share;
@@ -54,9 +55,11 @@ struct conn *conn_of_socket(int fd);
 const char *conn_peer(const struct conn *c);
 /* Whether the connection began with a PROXY header. */
 bool conn_is_proxied(const struct conn *c);
-/* Whether the peer's address is this machine's loopback (127.0.0.0/8, ::1). Never after a PROXY header. */
+/* Whether the peer's address is this machine's loopback (127.0.0.0/8, ::1). Never after a PROXY header, nor
+ * at a member's UNIX socket. */
 bool conn_is_loopback(const struct conn *c);
-/* Whether the peer speaks TLS: with this process, or with a balancer if proxy_protocol_tls lets that count. */
+/* Whether the peer speaks TLS: with this process, or with a balancer if proxy_protocol_tls lets that count. A
+ * member's UNIX socket counts too. */
 bool conn_is_tls(const struct conn *c);
 /* Whether the peer's TLS ends in this process. Only then are there channel bindings and a client's certificate. */
 bool conn_ends_tls(const struct conn *c);
@@ -81,6 +84,10 @@ bool conn_peer_name(const struct conn *c, enum conn_name kind, struct buffer *to
  * checking the certificate against the host's name. TIMEOUT_MS bounds everything up to on_ready. */
 struct conn *conn_dial(struct loop *l, const char *address, struct tls_context *tls, uint64_t timeout_ms,
                        const struct conn_events *events, void *arg);
+/* conn_dial() without TLS to a member of Roost, through its UNIX socket if it has one on this host (member_socket.h).
+ * CONFIG must outlive the connection. */
+struct conn *conn_dial_member(struct loop *l, const char *address, const struct config *config, uint64_t timeout_ms,
+                              const struct conn_events *events, void *arg);
 
 /* Start TLS on a connected connection, as server or client. Input buffered so far is dropped (what came before the
  * handshake must not be taken for protected). on_ready follows, or on_closed. A client's end, which was dialled, checks

@@ -14,6 +14,7 @@
 #include "descriptors.h"
 #include "host_lookup.h"
 #include "loop_private.h"
+#include "member_socket.h"
 #include "net_address.h"
 #include "net_cure.h"
 
@@ -27,7 +28,8 @@ struct attempt {
 struct dial {
 	struct conn *conn;
 	struct tls_context *tls;
-	struct host_watch *lookup; /* NULL: the dial is not waiting for DNS */
+	const struct config *config; /* only for conn_dial_member() */
+	struct host_watch *lookup;   /* NULL: the dial is not waiting for DNS */
 	struct host_addresses found;
 	size_t tried;            /* of these, including the current attempt */
 	struct attempt *attempt; /* NULL: none */
@@ -96,6 +98,13 @@ static void refuse(struct dial *d, const char *reason)
 	conn_finish(c, &why);
 }
 
+static void report_ready(struct conn *c)
+{
+	conn_set_timeout(c, 0);
+	if (c->events->on_ready != NULL)
+		c->events->on_ready(c, c->arg);
+}
+
 static void connected(struct dial *d)
 {
 	struct conn *c = d->conn;
@@ -120,9 +129,7 @@ static void connected(struct dial *d)
 		conn_start_tls_client(c, tls);
 		return;
 	}
-	conn_set_timeout(c, 0);
-	if (c->events->on_ready != NULL)
-		c->events->on_ready(c, c->arg);
+	report_ready(c);
 }
 
 static void try_next(struct dial *d);
@@ -257,8 +264,29 @@ static void resolve_host(struct dial *d)
 	timer_expire(d->patience);
 }
 
-struct conn *conn_dial(struct loop *l, const char *address, struct tls_context *tls, uint64_t timeout_ms,
-                       const struct conn_events *events, void *arg)
+static void try_member_socket(void *arg)
+{
+	struct dial *d = arg;
+	struct conn *c = d->conn;
+	const int fd = member_socket_connect(d->config, d->address);
+	bool is_open;
+
+	if (fd < 0) {
+		timer_free(&d->patience);
+		resolve_host(d);
+		return;
+	}
+	c->dial = NULL;
+	is_open = conn_adopt(c, fd);
+	conn_mark_member_socket(c, d->address);
+	free_dial(d);
+	if (is_open)
+		report_ready(c);
+}
+
+/* The dial is NULL if the address is malformed. The connection is then ending. */
+static struct conn *prepare_dial(struct loop *l, const char *address, struct tls_context *tls, uint64_t timeout_ms,
+                                 const struct conn_events *events, void *arg)
 {
 	struct conn *c = conn_new(l);
 	struct dial *d = must_calloc(1, sizeof(*d));
@@ -282,6 +310,31 @@ struct conn *conn_dial(struct loop *l, const char *address, struct tls_context *
 	}
 	c->host = must_strdup(host);
 	(void)snprintf(d->service, sizeof(d->service), "%u", port);
-	resolve_host(d);
+	return c;
+}
+
+struct conn *conn_dial(struct loop *l, const char *address, struct tls_context *tls, uint64_t timeout_ms,
+                       const struct conn_events *events, void *arg)
+{
+	struct conn *c = prepare_dial(l, address, tls, timeout_ms, events, arg);
+
+	if (c->dial != NULL)
+		resolve_host(c->dial);
+	return c;
+}
+
+struct conn *conn_dial_member(struct loop *l, const char *address, const struct config *config, uint64_t timeout_ms,
+                              const struct conn_events *events, void *arg)
+{
+	struct conn *c;
+
+	if (!member_socket_applies(config, address))
+		return conn_dial(l, address, NULL, timeout_ms, events, arg);
+	c = prepare_dial(l, address, NULL, timeout_ms, events, arg);
+	if (c->dial == NULL)
+		return c;
+	c->dial->config = config;
+	c->dial->patience = timer_new(l, try_member_socket, c->dial);
+	timer_expire(c->dial->patience);
 	return c;
 }

@@ -6,7 +6,7 @@
  * of an hour. TCP_USER_TIMEOUT would shorten that, but it also ends the connection to a peer that answers and just does
  * not read for so long (tcp(7)), as a frontend whose client is slow. So the loop looks at these connections itself: a
  * living machine acknowledges at least the repeated output and the probes of its closed window, a dead one nothing.
- * Connections on loopback need none of this. */
+ * Connections on loopback and UNIX sockets need none of this. */
 #include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -37,6 +37,11 @@ static uint64_t patience(const struct conn *c)
 	return c->is_daemon ? daemon_ms : client_ms;
 }
 
+static bool has_remote_peer(const struct conn *c)
+{
+	return !c->is_loopback && !c->is_unix;
+}
+
 /* The system counts seconds: half of the time without a word, the rest for the probes. */
 void conn_life_begin(struct conn *c)
 {
@@ -45,7 +50,7 @@ void conn_life_begin(struct conn *c)
 	int pause = total / 2 / PROBES > 0 ? total / 2 / PROBES : 1;
 	int idle = total - PROBES * pause > 0 ? total - PROBES * pause : 1;
 
-	if (c->is_loopback || uv_fileno((uv_handle_t *)&c->tcp, &fd) != 0)
+	if (!has_remote_peer(c) || uv_fileno((uv_handle_t *)&c->tcp, &fd) != 0)
 		return;
 	if (idle + PROBES * pause > total)
 		probes = total - idle > 0 ? total - idle : 1;
@@ -106,7 +111,7 @@ static void look(struct list *m)
 
 void conn_life_wrote(struct conn *c)
 {
-	if (list_is_empty(&c->unacked) && !c->has_pulse && !c->is_loopback && c->state != CONN_CLOSED)
+	if (list_is_empty(&c->unacked) && !c->has_pulse && has_remote_peer(c) && c->state != CONN_CLOSED)
 		loop_look_at(c->loop, &c->unacked, look);
 }
 
@@ -114,7 +119,10 @@ uint64_t conn_arrived(const struct conn *c)
 {
 	int fd, waiting = 0;
 
-	if (uv_fileno((const uv_handle_t *)&c->tcp, &fd) != 0 || ioctl(fd, SIOCOUTQ, &waiting) != 0)
+	if (uv_fileno((const uv_handle_t *)&c->tcp, &fd) != 0)
+		return c->life.arrived;
+	/* A UNIX socket writes directly into the peer's queue, and its SIOCOUTQ counts memory instead of bytes. */
+	if (!c->is_unix && ioctl(fd, SIOCOUTQ, &waiting) != 0)
 		return c->life.arrived;
 	/* All, but what waits here and in the socket. */
 	return c->life.handed - uv_stream_get_write_queue_size((const uv_stream_t *)&c->tcp) - (uint64_t)waiting;

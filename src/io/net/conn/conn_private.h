@@ -123,6 +123,7 @@ struct conn {
 	struct bytes encrypted; /* input that SSL has yet to read; only during conn_tls_input() */
 	bool is_handshaking;
 	bool is_loopback, is_daemon, has_pulse, may_resume_tls;
+	bool is_unix;          /* the socket's family */
 	bool has_peer_address; /* false if it was reset before it was adopted */
 	bool is_proxied;
 	bool has_outer_tls, trusts_outer_tls; /* between the client and a balancer */
@@ -135,6 +136,9 @@ struct conn *conn_new(struct loop *l);
 bool conn_adopt(struct conn *c, int fd);
 /* The socket is connected: read its address and start reading. */
 void conn_opened(struct conn *c);
+/* The open connection has come through a member's socket (member_socket.h). It counts as TLS that has ended elsewhere:
+ * it may carry passwords, and has neither channel bindings nor the privileges of loopback. */
+void conn_mark_member_socket(struct conn *c, const char *peer);
 /* End it with WHY (NULL: orderly). Idempotent. */
 void conn_finish(struct conn *c, const struct fault *why);
 /* Nothing more can be sent. End it with WHY when the owner has seen the input that it is ready for. */

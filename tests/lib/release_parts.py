@@ -22,9 +22,9 @@ def lint(run):
 
 
 def long_simulations(run):
-    """the simulators' remaining seeds"""
-    run.build(OPTIMIZED, "tests/sim/sim", "tests/sim/whole")
-    run.c_tests(OPTIMIZED, "sim", "--suite=long")
+    """the simulators' remaining seeds, and half a year of backups"""
+    run.build(OPTIMIZED, "tests/sim/sim", "tests/sim/whole", "tests/unit/test_pack_map")
+    run.c_tests(OPTIMIZED, "sim unit", "--suite=long")
 
 
 def sandbox(run):

@@ -13,6 +13,7 @@ unit_wraps = {
   'loop_steps': ['clock_mono_ns', 'cpu_time_of_thread_ns'],
   'pack_copy': ['fsync', 'fdatasync'],
   'permit': ['clock_mono_ms', 'clock_wall_s', 'clock_wall_us', 'registry_read', 'registry_end', 'registry_position'],
+  'pack_map': ['clock_wall_s'],
   'repository': ['clock_wall_s', 'object_store_send'],
   'salvage': ['rename', 'unlink', 'fsync', 'fdatasync'],
   'tls_resume': ['clock_wall_s'],
@@ -21,7 +22,7 @@ unit_wraps = {
 unit_slow = ['backup', 'checkpoint', 'compact', 'journal', 'pack', 'pack_crash']
 # These are too slow for `make test`. CI runs them with the sanitizers.
 unit_not_smoke = ['attribute', 'backup', 'compact', 'digest', 'fulltext', 'keywords', 'kv_erase', 'ledger', 'list_ranges', 'log', 'loop_watch', 'mentions',
-  'modseq', 'net', 'operation', 'pack', 'pack_crash', 'parcel', 'password_hash', 'quota', 'recent', 'repository', 'server_index', 'sieve_language', 'sort_keys']
+  'modseq', 'net', 'operation', 'pack', 'pack_crash', 'pack_map', 'parcel', 'password_hash', 'quota', 'recent', 'repository', 'server_index', 'sieve_language', 'sort_keys']
 # These use a real disk, also when TMPDIR is in memory, where reserving large segments is expensive.
 unit_on_disk = ['digest', 'modseq', 'store']
 # With this variable, exhaustive tests try only a sample. CI tries everything, with the sanitizers.
@@ -49,5 +50,8 @@ foreach folder : unit_folders
     smoke_programs += name in unit_not_smoke ? [] : [program, unit_arguments.get(name, [])]
     test(name, program, args: unit_arguments.get(name, []), suite: name in unit_not_smoke ? 'unit' : ['unit', 'smoke'],
       priority: name in unit_slow ? 1 : 0, env: unit_env + (name in unit_on_disk ? ['TMPDIR=/tmp'] : []), timeout: 300)
+    if name == 'pack_map'
+      test('backups_half_year', program, args: ['--half-year'], suite: 'long', timeout: 900)
+    endif
   endforeach
 endforeach

@@ -16,6 +16,8 @@
 #define NAMING_KNOWS_ACCESS_RULES "access_rules"
 /* A flag in such a record: the daemon follows and ends the approvals of rule_pause.h. */
 #define NAMING_KNOWS_APPROVALS "rule_approvals"
+/* A flag in such a record: the daemon restores backups whose packs have maps (pack_map.h). */
+#define NAMING_KNOWS_BACKUP_MAPS "backup_maps"
 /* A flag in such a record: the daemon serves the domains' address books. */
 #define NAMING_KNOWS_COLLEAGUES "colleagues"
 /* A flag in such a record: the daemon lets devices send (device.h). */

@@ -14,6 +14,7 @@
 #include "chosen_partitions.h"
 #include "clock.h"
 #include "cluster_backup.h"
+#include "daemon_features.h"
 #include "directory_link.h"
 #include "host_files.h"
 #include "known_damage.h"
@@ -135,6 +136,14 @@ static bool conclude_run(struct repository_run *run, const json_t *job, json_t *
 	                 run->unreadable.what);
 }
 
+/* Only a definite answer chooses the older form, because that uploads all changed packs completely. */
+static bool choose_form_of_packs(struct repository_run *run, struct fault *why)
+{
+	run->uses_maps = daemon_features_check(run->repository->config, NAMING_KNOWS_BACKUP_MAPS,
+	                                       "backups can share blocks", why);
+	return run->uses_maps || why->kind == FAULT_LIMIT;
+}
+
 static bool back_up_server(struct repository *r, const json_t *job, json_t *outcome, struct fault *why)
 {
 	struct chosen_partitions p;
@@ -152,6 +161,8 @@ static bool back_up_server(struct repository *r, const json_t *job, json_t *outc
 
 	if (!chosen_partitions_read(r->config, NULL, &p, why) ||
 	    !backup_settings_open_archive(r->config, NULL, &r->arena, &run.archive, why))
+		return false;
+	if (!choose_form_of_packs(&run, why))
 		return false;
 	if (run.archive != NULL)
 		run.archive->standing = standing;

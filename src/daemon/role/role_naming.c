@@ -112,6 +112,7 @@ static bool publish_rules(void *arg, struct registry_txn *t, struct fault *why)
 	registry_set_flag(own, NAMING_KNOWS_GROUPS_AND_DOMAINS, true);
 	registry_set_flag(own, NAMING_KNOWS_ACCESS_RULES, true);
 	registry_set_flag(own, NAMING_KNOWS_APPROVALS, true);
+	registry_set_flag(own, NAMING_KNOWS_BACKUP_MAPS, true);
 	registry_set_flag(own, NAMING_KNOWS_COLLEAGUES, true);
 	registry_set_flag(own, NAMING_KNOWS_MAIL_RULES, true);
 	registry_set_flag(own, NAMING_KNOWS_PASSLIB_HASHES, true);

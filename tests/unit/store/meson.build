@@ -26,6 +26,7 @@ unit_tests = {
   'pack': ['store', 'index'],
   'pack_copy': ['store'],
   'pack_crash': ['store'],
+  'pack_map': ['store'],
   'parcel': ['store', 'index'],
   'partition_list': ['store'],
   'place': ['store'],

@@ -1,38 +1,17 @@
 /* test_repository.c - each point that a repository calls complete restores its state, after failed runs, damage and
  * pruning. */
-#include "pack_lib.h"
+#include "repository_lib.h"
 
 #include <glob.h>
 
 #include "archive.h"
 #include "archive_format.h"
-#include "backup_lib.h"
-#include "log.h"
-#include "repository_private.h"
 #include "restored_mail.h"
 
-#define HOUR 3600
-#define DAY (24 * HOUR)
-#define MAX_POINTS 16
-
-static struct config *config;
-static struct repository repo;
-static struct partition_options member;
-static struct store *live;
-static struct daemon_locks live_locks;
-static const char *states[MAX_POINTS]; /* dumps, by serial */
-static int64_t now_s;
-static struct fault failure;
 static struct {
 	enum object_method method;
 	const char *prefix; /* NULL: no request fails */
 } failing;
-
-int64_t __wrap_clock_wall_s(void);
-int64_t __wrap_clock_wall_s(void)
-{
-	return now_s;
-}
 
 enum object_result __real_object_store_send(struct object_store *s, struct object_request *r);
 enum object_result __wrap_object_store_send(struct object_store *s, struct object_request *r);
@@ -49,145 +28,6 @@ static void fail_requests(enum object_method method, const char *prefix)
 {
 	failing.method = method;
 	failing.prefix = prefix;
-}
-
-static struct partition_options partition(const char *name)
-{
-	struct partition_options all = { 1, { "default" }, { options(name) } };
-
-	all.at[0].dir = arena_str(&repo.arena, bytes_of(all.at[0].dir));
-	return all;
-}
-
-static void add_mail(void)
-{
-	static unsigned number;
-
-	deliver_number(live, 0, 1, ++number);
-}
-
-static int set_up(void **state)
-{
-	char text[512];
-
-	log_set_level(LOG_ERROR);
-	assert_int_equal(make_base(state), 0);
-	now_s = 1800000000;
-	failing.prefix = NULL;
-	(void)snprintf(text, sizeof(text), "%064d\n", 1);
-	assert_true(file_replace(options("key").dir, bytes_of(text), 0600, &failure));
-	(void)snprintf(text, sizeof(text), "backup_url: %s/backups\narchive_key_file: %s/key\nbackup_keep_s: %d\n",
-	               base, base, 3 * DAY);
-	config = config_parse(bytes_of(text), "test", &failure);
-	assert_true(repository_open_known(&repo, config, "site", "", &failure));
-	repo.may_delete = true;
-	member = partition("live");
-	live = open_with_boxes("live", STORE_LEVEL_PACKS);
-	add_mail();
-	pack_everything(live);
-	live_locks = lock_as_daemon("live");
-	return 0;
-}
-
-static int tear_down(void **state)
-{
-	unlock_as_daemon(&live_locks);
-	store_close(&live);
-	repository_close(&repo);
-	config_free(&config);
-	return drop_base(state);
-}
-
-/* Time passes, and mail arrives. */
-static struct repository_run *run_after(int64_t seconds)
-{
-	struct repository_run *r = arena_array(&repo.arena, 1, sizeof(*r));
-
-	now_s += seconds;
-	add_mail();
-	*r = (struct repository_run){ .repository = &repo, .partitions = &member, .server = "a", .cutoff = UINT64_MAX };
-	return r;
-}
-
-static void commit(struct repository_run *r)
-{
-	char *text = dump(live);
-
-	assert_true(repository_commit(r, &failure));
-	states[r->point.serial] = arena_str(&repo.arena, bytes_of(text));
-	free(text);
-}
-
-static struct repository_run *back_up(struct repository_run *r)
-{
-	assert_true(repository_upload(r, &failure));
-	commit(r);
-	return r;
-}
-
-static struct backup_points points(void)
-{
-	struct backup_points all;
-
-	assert_true(repository_points(&repo, "a", &all, &failure));
-	return all;
-}
-
-static bool restore(struct backup_point *p, const char *name)
-{
-	const struct restore_request request = { .server = "a", .is_exact = true, .out = stdout };
-	const struct partition_options to = partition(name);
-
-	assert_true(store_remove_tree(to.at[0].dir, 5, &failure));
-	return repository_load(&repo, p, &failure) && repository_restore(&repo, p, &to, NULL, &request, &failure);
-}
-
-/* EXPECTED has a character for each point: + if it is complete and restores its state, and - if neither is true. */
-static void check_points(const char *expected)
-{
-	const struct backup_points all = points();
-
-	assert_int_equal(all.count, strlen(expected));
-	for (size_t i = 0; i < all.count; i++) {
-		assert_int_equal(all.at[i].is_incomplete, expected[i] == '-');
-		assert_int_equal(restore(&all.at[i], "copy"), expected[i] == '+');
-		if (expected[i] == '+') {
-			struct store *s = must_open("copy");
-			char *text = dump(s);
-
-			assert_string_equal(text, states[all.at[i].serial]);
-			assert_true(must_be_intact(s) > 0);
-			free(text);
-			store_close(&s);
-		}
-	}
-}
-
-static const char *path_of(const char *object)
-{
-	return arena_printf(&repo.arena, "%s/backups/%s", base, object);
-}
-
-/* The path of a chunk of R's last file with PART in its name. */
-static const char *chunk_of(const struct repository_run *r, const char *part)
-{
-	const json_t *files = json_object_get(json_array_get(json_object_get(r->point.record, "partitions"), 0),
-	                                      "files");
-	const json_t *chunks = NULL;
-
-	for (size_t i = 0; i < json_array_size(files); i++) {
-		if (strstr(json_get_text(json_array_get(files, i), "name"), part) != NULL)
-			chunks = json_object_get(json_array_get(files, i), "chunks");
-	}
-	assert_non_null(chunks);
-	return path_of(json_get_text(json_array_get(chunks, 0), "name"));
-}
-
-/* Returns the serial of the oldest point that is left. */
-static uint64_t prune(struct repository_run *r)
-{
-	assert_true(repository_prune(r, &failure));
-	return points().at[0].serial;
 }
 
 static void pruning_keeps_all_that_the_remaining_points_need(void **state)
@@ -269,7 +109,7 @@ static void a_run_fails_unless_everything_is_stored(void **state)
 	assert_true(repository_upload(r = run_after(HOUR), &failure));
 	assert_false(repository_commit(r, &failure));
 	failing.prefix = NULL;
-	flip_bit(chunk_of(r, "packs/"), 60);
+	flip_bit(mail_chunk_of(r), 60);
 	r = run_after(HOUR);
 	r->is_full = true;
 	(void)back_up(r);
@@ -316,7 +156,7 @@ static void a_foreign_or_emptied_repository_is_refused(void **state)
 
 static void damage_is_marked_and_not_built_upon(void **state)
 {
-	const char *pack = chunk_of(back_up(run_after(HOUR)), "packs/");
+	const char *pack = mail_chunk_of(back_up(run_after(HOUR)));
 	const char *segment = chunk_of(back_up(run_after(HOUR)), ".seg");
 	struct repository_run *r;
 
@@ -342,11 +182,11 @@ static void a_truncated_chunk_is_noticed_without_reading_it(void **state)
 	assert_true(repository_upload(r, &failure));
 	(void)json_object_set_new(r->point.record, "verified", json_pack("{s:i}", "credit", -1));
 	commit(r);
-	assert_int_equal(truncate(chunk_of(r, "packs/"), 60), 0);
+	assert_int_equal(truncate(mail_chunk_of(r), 60), 0);
 	r = back_up(run_after(0));
 	assert_null(r->findings);
 	assert_true(restore(&r->point, "copy"));
-	flip_bit(chunk_of(r, "packs/"), 60);
+	flip_bit(mail_chunk_of(r), 60);
 	r = run_after(0);
 	r->verifies_all = true;
 	assert_true(restore(&back_up(r)->point, "copy"));
@@ -456,7 +296,23 @@ static void archived_mail_stays_while_any_server_may_need_it(void **state)
 	}
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+static int set_up_with_maps(void **state)
+{
+	failing.prefix = NULL;
+	uses_maps = true;
+	return set_up(state);
+}
+
+/* As in a cluster with a released daemon. */
+static int set_up_without_maps(void **state)
+{
+	failing.prefix = NULL;
+	uses_maps = false;
+	return set_up(state);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up_with_maps, tear_down)
+#define TEST_WITHOUT_MAPS(name) cmocka_unit_test_setup_teardown(name, set_up_without_maps, tear_down)
 
 int main(void)
 {
@@ -469,8 +325,10 @@ int main(void)
 		TEST(a_run_that_was_overtaken_or_has_lost_its_disk_stores_no_point),
 		TEST(a_foreign_or_emptied_repository_is_refused),
 		TEST(damage_is_marked_and_not_built_upon),
+		TEST_WITHOUT_MAPS(damage_is_marked_and_not_built_upon),
 		TEST(a_truncated_chunk_is_noticed_without_reading_it),
 		TEST(the_copy_of_a_damaged_pack_is_not_reused),
+		TEST_WITHOUT_MAPS(the_copy_of_a_damaged_pack_is_not_reused),
 		TEST(another_history_is_not_appended_to_the_stored_one),
 		TEST(a_time_chooses_the_last_point_up_to_it),
 		TEST(a_resumed_download_replaces_wrong_bytes_and_is_compared),

@@ -41,19 +41,14 @@ static void note_copied_body(void *arg, lsn_t body)
 	e->copied++;
 }
 
-bool backup_packs_read(struct pack_source *src, struct number_set *bodies, lsn_t last, backup_piece_fn *fn, void *arg,
-                       struct fault *why)
+bool backup_packs_read_with(struct pack_source *src, struct number_set *bodies, lsn_t last, backup_reader_fn *read,
+                            void *arg, struct fault *why)
 {
 	struct expected_bodies e = { .bodies = bodies, .is_copied = must_calloc(bodies->count + 1, sizeof(bool)) };
-	struct buffer data = { 0 };
-	struct pack_piece piece;
 	bool ok;
 
 	pack_source_watch(src, note_copied_body, &e);
-	while ((ok = pack_source_next(src, BACKUP_PIECE, &piece, &data, why)) && piece.number != 0 &&
-	       (ok = fn(arg, &piece, buffer_bytes(&data), why)))
-		buffer_clear(&data);
-	buffer_fini(&data);
+	ok = read(src, arg, why);
 	pack_source_watch(src, NULL, NULL);
 	free(e.is_copied);
 	if (ok && e.copied < bodies->count)
@@ -61,6 +56,31 @@ bool backup_packs_read(struct pack_source *src, struct number_set *bodies, lsn_t
 		                 bodies->count - e.copied);
 	return ok && (e.newest <= last ||
 	              fault_set(why, FAULT_TRANSIENT, "the member has not applied all entries that its packs have"));
+}
+
+struct piece_receiver {
+	backup_piece_fn *fn;
+	void *arg;
+};
+
+static bool read_complete_packs(struct pack_source *src, void *arg, struct fault *why)
+{
+	const struct piece_receiver *to = arg;
+	struct buffer data = { 0 };
+	struct pack_piece piece;
+	bool ok;
+
+	while ((ok = pack_source_next(src, BACKUP_PIECE, &piece, &data, why)) && piece.number != 0 &&
+	       (ok = to->fn(to->arg, &piece, buffer_bytes(&data), why)))
+		buffer_clear(&data);
+	buffer_fini(&data);
+	return ok;
+}
+
+bool backup_packs_read(struct pack_source *src, struct number_set *bodies, lsn_t last, backup_piece_fn *fn, void *arg,
+                       struct fault *why)
+{
+	return backup_packs_read_with(src, bodies, last, read_complete_packs, &(struct piece_receiver){ fn, arg }, why);
 }
 
 static bool decode_pack_list(struct bytes file, struct number_set *listed)

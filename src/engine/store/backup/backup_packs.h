@@ -17,6 +17,10 @@ bool backup_packs_write(struct pack_source *src, const char *base, struct number
 typedef bool backup_piece_fn(void *arg, const struct pack_piece *piece, struct bytes data, struct fault *why);
 bool backup_packs_read(struct pack_source *src, struct number_set *bodies, lsn_t last, backup_piece_fn *fn, void *arg,
                        struct fault *why);
+/* The same checks, but READ goes through all packs of SRC. */
+typedef bool backup_reader_fn(struct pack_source *src, void *arg, struct fault *why);
+bool backup_packs_read_with(struct pack_source *src, struct number_set *bodies, lsn_t last, backup_reader_fn *read,
+                            void *arg, struct fault *why);
 /* List the packs that BASE has now. */
 bool backup_packs_write_list(const char *base, struct fault *why);
 /* Whether all listed packs exist. False with WHY, which names the first missing file. */

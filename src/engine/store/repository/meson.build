@@ -1,4 +1,7 @@
 layer_sources += files(
+  'map_download.c',
+  'map_upload.c',
+  'pack_map.c',
   'repository.c',
   'repository_archive.c',
   'repository_blocks.c',

@@ -126,6 +126,7 @@ struct repository_run {
 	struct archive *archive; /* may be NULL */
 	const char *server;      /* in lower case */
 	bool is_full;            /* rely on nothing that is stored */
+	bool uses_maps;          /* all daemons can restore packs from maps (pack_map.h) */
 	bool verifies_all;       /* read all that it relies on, whatever backup_verify_budget allows */
 	bool lacks_history;      /* another copy may have older points, so the hold on the archive must stay */
 	uint64_t last_serial;    /* the highest that another copy may have; if this one lacks it, the run is full */
@@ -146,6 +147,8 @@ struct repository_run {
 	struct backup_points points;      /* the server's, as the commit has last listed them */
 	const char *scratch;
 	struct transfer_queue uploads;
+	uint8_t seed[32]; /* for the keys of new blocks */
+	bool has_seed;
 };
 
 /* Upload the member's present state. */

@@ -14,6 +14,7 @@
 #include "alloc.h"
 #include "backup_packs.h"
 #include "file.h"
+#include "pack_map.h"
 #include "packs.h"
 #include "partition_files.h"
 #include "repository_private.h"
@@ -35,6 +36,7 @@ struct chunk_download {
 	const char *name, *path;
 	uint64_t offset, length; /* LENGTH is 0 for a file's last chunk in a backup by 0.3.0 */
 	bool is_last, is_checkpoint;
+	struct block_span blocks; /* of a block chunk, whose PATH is the directory of the packs */
 	enum chunk_outcome outcome;
 	size_t lost; /* bytes of a damaged chunk */
 	struct fault why;
@@ -92,21 +94,49 @@ static bool may_leave_hole(const struct chunk_download *c)
 	return c->d->what == DOWNLOAD_INTACT && !c->is_checkpoint;
 }
 
+/* Returns whether there is CONTENT to write. It has zeros where a damaged chunk could not be recovered. */
+static bool fetch_or_recover_chunk(struct chunk_download *c, struct buffer *content)
+{
+	c->outcome = fetch_chunk(c, content);
+	if (c->outcome != CHUNK_DAMAGED || !may_leave_hole(c))
+		return c->outcome == CHUNK_WRITTEN;
+	if (blocks_recover(c->d->r, c->name, c->length, content, &c->lost, &c->why))
+		return true;
+	c->outcome = CHUNK_UNAVAILABLE;
+	return false;
+}
+
 static void download_chunk(void *arg)
 {
 	struct chunk_download *c = arg;
 	int fd = file_open(c->path, O_RDWR | O_NOFOLLOW, 0, &c->why);
 	struct buffer content = { 0 };
 
-	c->outcome = fd < 0 ? CHUNK_UNWRITABLE : has_downloaded_chunk(c, fd) ? CHUNK_SKIPPED : fetch_chunk(c, &content);
-	if (c->outcome == CHUNK_DAMAGED && may_leave_hole(c) &&
-	    !blocks_recover(c->d->r, c->name, c->length, &content, &c->lost, &c->why))
-		c->outcome = CHUNK_UNAVAILABLE;
-	if ((c->outcome == CHUNK_WRITTEN || (c->outcome == CHUNK_DAMAGED && may_leave_hole(c))) &&
-	    !write_downloaded_chunk(c, fd, &content, &c->why))
+	if (fd < 0)
+		c->outcome = CHUNK_UNWRITABLE;
+	else if (has_downloaded_chunk(c, fd))
+		c->outcome = CHUNK_SKIPPED;
+	else if (fetch_or_recover_chunk(c, &content) && !write_downloaded_chunk(c, fd, &content, &c->why))
 		c->outcome = CHUNK_UNWRITABLE;
 	buffer_fini(&content);
 	file_close(&fd);
+}
+
+static void download_block_chunk(void *arg)
+{
+	struct chunk_download *c = arg;
+	struct buffer content = { 0 };
+
+	if (chunk_serial(c->name) <= c->d->last_reused && map_has_blocks(c->blocks))
+		c->outcome = CHUNK_SKIPPED;
+	else if (fetch_or_recover_chunk(c, &content) &&
+	         !map_place_blocks(c->blocks, buffer_bytes(&content), &c->lost, &c->why))
+		c->outcome = CHUNK_UNWRITABLE;
+	if (c->outcome == CHUNK_WRITTEN && c->lost > 0) {
+		c->outcome = CHUNK_DAMAGED;
+		(void)fault_set(&c->why, FAULT_OPERATOR, "%s/%s does not match the maps", c->d->r->url, c->name);
+	}
+	buffer_fini(&content);
 }
 
 /* The last of ALL below SERIAL that --until can choose. A complete one is preferred. */
@@ -256,18 +286,39 @@ static bool remove_unlisted_files(const char *dir, const struct map *wanted, str
 	return ok;
 }
 
-/* WANTED gets the chunks of each file to download, by its path. */
+static bool report_invalid_file(const struct partition_download *d, struct fault *why)
+{
+	return fault_set(why, FAULT_OPERATOR, "%s: the record of a file is invalid", d->r->url);
+}
+
+static bool is_map_file(const json_t *file)
+{
+	return bytes_ends(bytes_of(json_get_text(file, "name")), BYTES_LIT(MAP_SUFFIX));
+}
+
+/* WANTED gets the chunks of each file to download, by its path. It also gets the packs that have maps. */
 static bool choose_point_files(const struct partition_download *d, const json_t *files, const char *base,
                                struct map *wanted, struct fault *why)
 {
 	for (size_t i = 0; i < json_array_size(files); i++) {
-		const char *name = json_get_text(json_array_get(files, i), "name");
-		json_t *chunks = json_object_get(json_array_get(files, i), "chunks");
+		const json_t *file = json_array_get(files, i);
+		const char *name = json_get_text(file, "name"), *path;
+		json_t *chunks = json_object_get(file, "chunks");
 
+		if (point_number(file, "format") > FILES_FORMAT_MAPS)
+			return fault_set(why, FAULT_OPERATOR, "%s was written by a newer version of Roost", d->r->url);
+		if (name[0] == '\0' && point_number(file, "format") == FILES_FORMAT_MAPS)
+			continue;
+		if (name[0] == '\0' && point_number(file, "number") != 0)
+			continue;
 		if (strstr(name, "..") != NULL || chunks == NULL)
-			return fault_set(why, FAULT_OPERATOR, "%s: the record of a file is invalid", d->r->url);
-		if (d->what != DOWNLOAD_INDEX || !bytes_starts(bytes_of(name), BYTES_LIT(PACKS_DIR "/")))
-			(void)map_put(wanted, bytes_of(arena_printf(&d->r->arena, "%s/%s", base, name)), chunks);
+			return report_invalid_file(d, why);
+		if (d->what == DOWNLOAD_INDEX && bytes_starts(bytes_of(name), BYTES_LIT(PACKS_DIR "/")))
+			continue;
+		path = arena_printf(&d->r->arena, "%s/%s", base, name);
+		(void)map_put(wanted, bytes_of(path), chunks);
+		if (is_map_file(file))
+			(void)map_put(wanted, bytes_of(map_pack_path(path, &d->r->arena)), chunks);
 	}
 	return true;
 }
@@ -285,6 +336,72 @@ static bool download_point_files(struct partition_download *d, const json_t *fil
 		ok = chunks == NULL || start_file_download(d, chunks, path, why);
 	}
 	return transfer_queue_wait(&d->queue, ok ? why : NULL) && ok;
+}
+
+/* FILE is the record of the block chunk, or NULL. */
+static bool start_block_download(struct partition_download *d, const json_t *file, struct block_span blocks,
+                                 const char *packs, struct fault *why)
+{
+	const json_t *chunk = json_array_get(json_object_get(file, "chunks"), 0);
+	const uint64_t length = point_number(chunk, "length");
+	struct chunk_download *c;
+
+	if (length == 0 || length > REPOSITORY_CHUNK)
+		return report_invalid_file(d, why);
+	c = must_alloc(sizeof(*c));
+	*c = (struct chunk_download){
+		.d = d, .name = json_get_text(chunk, "name"), .path = packs, .length = length, .blocks = blocks
+	};
+	return transfer_queue_add(&d->queue,
+	                          (struct transfer){ download_block_chunk, finish_chunk_download, c, length }, why);
+}
+
+/* Each block chunk is fetched once, although its BLOCKS may belong to many packs. */
+static bool download_mapped_blocks(struct partition_download *d, const json_t *files, struct buffer *blocks,
+                                   const char *packs, struct fault *why)
+{
+	const struct placed_block *all = (const void *)blocks->p;
+	const size_t count = blocks->n / sizeof(*all);
+	struct map chunks = { 0 };
+	bool ok = true;
+	json_t *file;
+	size_t i;
+
+	json_array_foreach (files, i, file) {
+		(void)map_put_u64(&chunks, point_number(file, "number"), file);
+	}
+	map_sort_blocks(blocks);
+	for (size_t first = 0, end = 1; ok && end <= count; end++) {
+		if (end < count && all[end].block.chunk == all[first].block.chunk)
+			continue;
+		ok = start_block_download(d, map_get_u64(&chunks, all[first].block.chunk),
+		                          (struct block_span){ all + first, end - first }, packs, why);
+		first = end;
+	}
+	map_fini(&chunks);
+	return transfer_queue_wait(&d->queue, ok ? why : NULL) && ok;
+}
+
+/* The maps have been downloaded to PACKS, the directory in BASE. */
+static bool download_mapped_packs(struct partition_download *d, const json_t *files, const char *base,
+                                  const char *packs, struct fault *why)
+{
+	struct arena *a = &d->r->arena;
+	struct buffer blocks = { 0 };
+	bool ok = true;
+
+	if (d->what == DOWNLOAD_INDEX)
+		return true;
+	for (size_t i = 0; ok && i < json_array_size(files); i++) {
+		const json_t *file = json_array_get(files, i);
+
+		if (is_map_file(file))
+			ok = map_begin_pack(file, arena_printf(a, "%s/%s", base, json_get_text(file, "name")), &blocks,
+			                    a, why);
+	}
+	ok = ok && download_mapped_blocks(d, files, &blocks, packs, why);
+	buffer_fini(&blocks);
+	return ok;
 }
 
 bool repository_download_partition(struct repository *r, const struct backup_point *p, size_t number,
@@ -309,8 +426,10 @@ bool repository_download_partition(struct repository *r, const struct backup_poi
 	                download_point_files(&d, files, base, &wanted, why);
 
 	map_fini(&wanted);
+	if (!ok || !download_mapped_packs(&d, files, base, packs, why))
+		return false;
 	(void)rmdir(packs); /* if it is empty */
-	return ok && backup_packs_write_list(base, why) && backup_manifest_write(dir, &m, why);
+	return backup_packs_write_list(base, why) && backup_manifest_write(dir, &m, why);
 }
 
 bool repository_download_point(struct repository *r, const struct backup_point *p, enum repository_download what,

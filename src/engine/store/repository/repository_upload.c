@@ -11,9 +11,11 @@
 #include "file.h"
 #include "index.h"
 #include "pack_file.h"
+#include "pack_map.h"
 #include "partition_files.h"
 #include "repository_private.h"
 #include "store_archived.h"
+#include "store_copy.h"
 #include "store_core.h"
 #include "store_damage.h"
 #include "thread.h"
@@ -30,7 +32,7 @@ struct partition_upload {
 	json_t *part;  /* the partition's record */
 	json_t *files; /* that are being added */
 
-	struct map reusable;   /* the chunks of stored packs, by their id */
+	struct map reusable;   /* the packs that are stored as complete files, by their id */
 	json_t *chunks;        /* of the pack that is being read */
 	struct buffer pending; /* the rest of it */
 	struct fault damage;   /* the last one in a pack */
@@ -58,7 +60,7 @@ static bool upload_written_file(void *arg, const char *path, struct fault *why)
 /* A damaged copy gets no id, so that it is not reused. */
 static void end_uploaded_pack(struct partition_upload *u, const struct pack_piece *piece)
 {
-	json_t *stored = map_get_u64(&u->reusable, piece->id);
+	json_t *stored = json_object_get(map_get_u64(&u->reusable, piece->id), "chunks");
 	char *name = pack_path(PACKS_DIR, piece->number);
 	json_t *file = add_point_file(u, name, json_copy(stored != NULL ? stored : u->chunks));
 
@@ -98,7 +100,7 @@ static struct pack_source *open_new_packs(struct partition_upload *u, struct fau
 	json_array_foreach (json_object_get(u->part, "files"), i, file) {
 		if (point_number(file, "pack") == 0)
 			continue;
-		(void)map_put_u64(&u->reusable, point_number(file, "pack"), json_object_get(file, "chunks"));
+		(void)map_put_u64(&u->reusable, point_number(file, "pack"), file);
 		buffer_add_u64le(&ids, point_number(file, "pack"));
 	}
 	if ((packs = pack_source_open(u->w.s, buffer_bytes(&ids), why)) != NULL)
@@ -121,6 +123,22 @@ static void set_last_entry(struct partition_upload *u, lsn_t lsn)
 	point_set_number(u->part, "last_hash", hash_of_entry(u->w.s, lsn));
 }
 
+static bool upload_packs(struct partition_upload *u, struct pack_source *packs, struct number_set *bodies, lsn_t last,
+                         struct fault *why)
+{
+	struct map_upload maps;
+
+	if (!u->run->uses_maps)
+		return backup_packs_read(packs, bodies, last, upload_pack_piece, u, why);
+	maps = (struct map_upload){ .run = u->run,
+		                    .earlier = json_object_get(u->part, "files"),
+		                    .whole = &u->reusable,
+		                    .files = u->files,
+		                    .packed_bytes = store_packed_bytes(u->w.s),
+		                    .damage = &u->w.damage };
+	return backup_packs_read_with(packs, bodies, last, map_upload_packs, &maps, why);
+}
+
 static bool upload_full_backup(struct partition_upload *u, struct fault *why)
 {
 	const lsn_t lsn = store_applied_lsn(u->w.s);
@@ -128,7 +146,7 @@ static bool upload_full_backup(struct partition_upload *u, struct fault *why)
 	struct number_set bodies = { 0 };
 	bool ok = packs != NULL && backup_writer_begin(&u->w, &bodies, why);
 
-	if (ok && !(ok = backup_packs_read(packs, &bodies, lsn, upload_pack_piece, u, why)))
+	if (ok && !(ok = upload_packs(u, packs, &bodies, lsn, why)))
 		u->w.is_stale = why->kind == FAULT_TRANSIENT;
 	pack_source_close(&packs);
 	number_set_fini(&bodies);

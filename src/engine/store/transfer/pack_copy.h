@@ -11,6 +11,7 @@
 #include "number_set.h"
 #include "store_types.h"
 
+struct extent;
 struct store;
 
 struct pack_piece {
@@ -47,6 +48,20 @@ void pack_source_accept_damage(struct pack_source *src, struct number_set *packs
  * damaged, or with 0 the catalog is. */
 bool pack_source_next(struct pack_source *src, size_t max, struct pack_piece *piece_r, struct buffer *out,
                       struct fault *why);
+
+/* The copy of a pack consists of the blocks of its extents, and then the tail. */
+struct pack_outline {
+	uint64_t number, id;
+	const struct extent *extents;
+	size_t count;
+	struct bytes tail;
+};
+typedef bool pack_outline_fn(void *arg, const struct pack_outline *pack, struct fault *why);
+/* Instead of pack_source_next(): call FN for each pack, without reading its blocks. This can be repeated. */
+bool pack_source_visit(struct pack_source *src, pack_outline_fn *fn, void *arg, struct fault *why);
+/* For FN: append a block of the pack's extent E to OUT. False: it is damaged, and was noted as accepted damage. */
+bool pack_source_read_block(struct pack_source *src, const struct extent *e, size_t block, struct buffer *out);
+
 /* Sets *SRC to NULL, which it may be already. */
 void pack_source_close(struct pack_source **src);
 

@@ -228,19 +228,27 @@ static void note_lost_block(struct pack_source *src, const struct extent *e, siz
 	}
 }
 
+bool pack_source_read_block(struct pack_source *src, const struct extent *e, size_t block, struct buffer *out)
+{
+	size_t next = block;
+	struct fault why;
+
+	if (opened_pack_read(&src->pack, e, &next, 0, out, &why))
+		return true;
+	if (src->damage != NULL)
+		note_lost_block(src, e, block, &why);
+	return false;
+}
+
 /* Append the next block of E, or its replacement if it cannot be read. */
 static void read_or_replace_block(struct pack_source *src, const struct extent *e, struct buffer *out)
 {
-	const size_t block = src->block, size = e->blocks[block].stored;
-	struct fault why;
+	const size_t block = src->block++, size = e->blocks[block].stored;
 
-	if (opened_pack_read(&src->pack, e, &src->block, 0, out, &why))
+	if (pack_source_read_block(src, e, block, out))
 		return;
 	memset(buffer_reserve(out, size), PACK_LOST_BYTE, size);
 	out->n += size;
-	src->block = block + 1;
-	if (src->damage != NULL)
-		note_lost_block(src, e, block, &why);
 }
 
 /* Append blocks, and the tail behind the last one. */
@@ -292,6 +300,31 @@ bool pack_source_next(struct pack_source *src, size_t max, struct pack_piece *pi
 	else
 		piece_r->size = 0;
 	return true;
+}
+
+static bool visit_source_pack(struct pack_source *src, uint64_t number, pack_outline_fn *fn, void *arg,
+                              struct fault *why)
+{
+	struct pack_outline pack;
+
+	if (!begin_source_pack(src, number, why))
+		return false;
+	pack = (struct pack_outline){ number, src->piece.id, src->pack.extents, src->pack.count,
+		                      buffer_bytes(&src->tail) };
+	return fn(arg, &pack, why);
+}
+
+bool pack_source_visit(struct pack_source *src, pack_outline_fn *fn, void *arg, struct fault *why)
+{
+	src->extents_found = 0;
+	for (size_t i = 0; i < src->packs.count; i++) {
+		const bool ok = visit_source_pack(src, src->packs.at[i], fn, arg, why);
+
+		end_source_pack(src);
+		if (!ok)
+			return false;
+	}
+	return src->extents_found >= src->extents.count || packs_report_catalog(src->dir, why);
 }
 
 bool store_may_have_packs(struct store *s)

@@ -13,7 +13,7 @@ unit_wraps = {
   'loop_steps': ['clock_mono_ns', 'cpu_time_of_thread_ns'],
   'pack_copy': ['fsync', 'fdatasync'],
   'permit': ['clock_mono_ms', 'clock_wall_s', 'clock_wall_us', 'registry_read', 'registry_end', 'registry_position'],
-  'pack_map': ['clock_wall_s'],
+  'pack_map': ['clock_wall_s', 'object_store_send'],
   'repository': ['clock_wall_s', 'object_store_send'],
   'salvage': ['rename', 'unlink', 'fsync', 'fdatasync'],
   'tls_resume': ['clock_wall_s'],

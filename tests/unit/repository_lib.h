@@ -1,5 +1,5 @@
 /* repository_lib.h - a partition with mail, a repository in a directory, and a clock that the test moves. The program
- * wraps clock_wall_s(). */
+ * wraps clock_wall_s() and object_store_send(). */
 #ifndef ROOST_UNIT_REPOSITORY_LIB_H
 #define ROOST_UNIT_REPOSITORY_LIB_H
 
@@ -23,6 +23,28 @@ static int64_t now_s;
 static int keep_s = 3 * DAY;
 static struct fault failure;
 static bool uses_maps = true;
+
+static struct {
+	enum object_method method;
+	const char *prefix; /* NULL: no request fails */
+} failing;
+
+enum object_result __real_object_store_send(struct object_store *s, struct object_request *r);
+enum object_result __wrap_object_store_send(struct object_store *s, struct object_request *r);
+enum object_result __wrap_object_store_send(struct object_store *s, struct object_request *r)
+{
+	if (failing.prefix == NULL || r->method != failing.method ||
+	    !bytes_starts(bytes_of(r->name), bytes_of(failing.prefix)))
+		return __real_object_store_send(s, r);
+	(void)fault_set(&r->why, FAULT_TRANSIENT, "the bucket is down");
+	return r->result = OBJECT_FAILED;
+}
+
+static inline void fail_requests(enum object_method method, const char *prefix)
+{
+	failing.method = method;
+	failing.prefix = prefix;
+}
 
 int64_t __wrap_clock_wall_s(void);
 int64_t __wrap_clock_wall_s(void)
@@ -52,6 +74,7 @@ static inline int set_up(void **state)
 	log_set_level(LOG_ERROR);
 	assert_int_equal(make_base(state), 0);
 	now_s = 1800000000;
+	failing.prefix = NULL;
 	(void)snprintf(text, sizeof(text), "%064d\n", 1);
 	assert_true(file_replace(options("key").dir, bytes_of(text), 0600, &failure));
 	(void)snprintf(text, sizeof(text), "backup_url: %s/backups\narchive_key_file: %s/key\nbackup_keep_s: %d\n",

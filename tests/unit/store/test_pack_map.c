@@ -84,6 +84,20 @@ static void a_repeated_run_uploads_no_block_again(void **state)
 	check_points("+");
 }
 
+static void an_unreadable_or_lost_chunk_is_replaced_alone(void **state)
+{
+	struct repository_run *r = run_after(HOUR);
+	const uint64_t first = count_upload(r);
+
+	fail_requests(OBJECT_GET, strstr(mail_chunk_of(r), REPOSITORY_CHUNKS));
+	assert_in_range(count_upload(r = run_after(HOUR)), first / 8, first / 2);
+	failing.prefix = NULL;
+	flip_bit(mail_chunk_of(r), 200);
+	assert_in_range(count_upload(r = run_after(HOUR)), first / 8, first / 2);
+	repository_repair(r);
+	check_points("+++");
+}
+
 /* The decrypted content of all objects. */
 static struct bytes read_repository(void)
 {
@@ -489,6 +503,7 @@ int main(int argc, char **argv)
 	const struct CMUnitTest tests[] = {
 		TEST(a_deletion_uploads_little),
 		TEST(a_repeated_run_uploads_no_block_again),
+		TEST(an_unreadable_or_lost_chunk_is_replaced_alone),
 		TEST(erased_mail_is_unreadable_when_its_points_have_expired),
 		TEST(the_space_of_erased_mail_is_freed),
 		TEST(stored_blocks_are_not_read_and_outlast_damage),

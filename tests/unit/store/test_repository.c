@@ -8,28 +8,6 @@
 #include "archive_format.h"
 #include "restored_mail.h"
 
-static struct {
-	enum object_method method;
-	const char *prefix; /* NULL: no request fails */
-} failing;
-
-enum object_result __real_object_store_send(struct object_store *s, struct object_request *r);
-enum object_result __wrap_object_store_send(struct object_store *s, struct object_request *r);
-enum object_result __wrap_object_store_send(struct object_store *s, struct object_request *r)
-{
-	if (failing.prefix == NULL || r->method != failing.method ||
-	    !bytes_starts(bytes_of(r->name), bytes_of(failing.prefix)))
-		return __real_object_store_send(s, r);
-	(void)fault_set(&r->why, FAULT_TRANSIENT, "the bucket is down");
-	return r->result = OBJECT_FAILED;
-}
-
-static void fail_requests(enum object_method method, const char *prefix)
-{
-	failing.method = method;
-	failing.prefix = prefix;
-}
-
 static void pruning_keeps_all_that_the_remaining_points_need(void **state)
 {
 	const char *first = chunk_of(back_up(run_after(DAY)), ".ckp");
@@ -298,7 +276,6 @@ static void archived_mail_stays_while_any_server_may_need_it(void **state)
 
 static int set_up_with_maps(void **state)
 {
-	failing.prefix = NULL;
 	uses_maps = true;
 	return set_up(state);
 }
@@ -306,7 +283,6 @@ static int set_up_with_maps(void **state)
 /* As in a cluster with a released daemon. */
 static int set_up_without_maps(void **state)
 {
-	failing.prefix = NULL;
 	uses_maps = false;
 	return set_up(state);
 }

@@ -17,7 +17,8 @@
 #include "packs.h"
 #include "repository_private.h"
 
-#define UNUSED_SHARE 6 /* at most one byte in so many of the reused block chunks is no longer needed */
+#define MAX_FAILED_FETCHES 4 /* in a row, because each can take many minutes */
+#define UNUSED_SHARE 6       /* at most one byte in so many of the reused block chunks is no longer needed */
 /* A small partition gets small block chunks, so that its old and its new mail are in different ones. */
 #define MIN_BLOCK_CHUNK (256u << 10)
 #define MIN_BLOCK_CHUNKS 32
@@ -41,7 +42,9 @@ struct map_writer {
 	struct buffer known;  /* struct mapped_block from the earlier maps, sorted by id */
 	struct map maps;      /* the chunks of those maps, by their names */
 	struct buffer chunks; /* struct earlier_chunk, sorted by number */
+	unsigned failed_fetches;
 
+	bool has_map;
 	size_t chunk_size;
 	uint32_t last_number;
 	struct open_chunk added, moved; /* for new blocks, and for those that another chunk has had */
@@ -82,10 +85,13 @@ static bool finish_map_fetch(void *arg, struct fault *why)
 	struct map_fetch *f = arg;
 
 	(void)why;
-	if (f->is_read)
+	if (f->is_read) {
 		add_known_blocks(f->w, f->file, buffer_bytes(&f->content));
-	else if (f->why.kind == FAULT_TRANSIENT)
+		f->w->failed_fetches = 0;
+	} else if (f->why.kind == FAULT_TRANSIENT) {
 		f->w->u->run->unreadable = f->why;
+		f->w->failed_fetches++;
+	}
 	buffer_fini(&f->content);
 	free(f);
 	return true;
@@ -139,8 +145,7 @@ static void load_earlier_files(struct map_writer *w)
 	json_array_foreach (w->u->earlier, i, file) {
 		if (point_number(file, "number") != 0)
 			add_earlier_chunk(w, file);
-		/* After a failed request, each further one could take many minutes. */
-		if (point_number(file, "blocks") != 0 && w->u->run->unreadable.kind == FAULT_NONE)
+		if (point_number(file, "blocks") != 0 && w->failed_fetches < MAX_FAILED_FETCHES)
 			start_map_fetch(w, file, &queue);
 	}
 	(void)transfer_queue_wait(&queue, NULL);
@@ -379,6 +384,7 @@ static bool upload_mapped_pack(void *arg, const struct pack_outline *pack, struc
 		(void)json_array_append(w->u->files, whole);
 		return true;
 	}
+	w->has_map = true;
 	ok = write_pack_map(w, pack, &map, why);
 	buffer_fini(&map);
 	return ok;
@@ -392,7 +398,8 @@ static bool end_block_chunks(struct map_writer *w, struct fault *why)
 		if (chunks[i].is_used)
 			(void)json_array_append(w->u->files, chunks[i].file);
 	}
-	(void)json_array_append_new(w->u->files, json_pack("{s:i}", "format", FILES_FORMAT_MAPS));
+	if (w->has_map)
+		(void)json_array_append_new(w->u->files, json_pack("{s:i}", "format", FILES_FORMAT_MAPS));
 	return close_block_chunk(w, &w->moved, why) && close_block_chunk(w, &w->added, why);
 }
 

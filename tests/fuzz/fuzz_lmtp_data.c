@@ -47,6 +47,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		body.n -= 2;
 	}
 	FUZZ_CHECK(bytes_equal(body, in));
+	again.n = body.n;
+	lmtp_data_convert(&again);
+	FUZZ_CHECK(bytes_equal(buffer_bytes(&again), buffer_bytes(&wire)));
 	buffer_fini(&whole);
 	buffer_fini(&pieces);
 	buffer_fini(&wire);

@@ -10,6 +10,7 @@ layer_sources += files(
   'quantity.c',
   'subaddress.c',
   'terminal.c',
+  'text_scan.c',
   'typed_table.c',
   'typed_text.c',
   'utf8.c',

@@ -28,8 +28,10 @@ struct fe_message {
 	char origin_id[FRONTEND_ID_SIZE], former_id[FRONTEND_ID_SIZE]; /* as in struct lmtp_command; may be empty */
 	char *origin; /* the client's address and port, for Received and the log; owned */
 };
-/* The caller sets share, the ids and origin. */
-struct fe_message *fe_message_new(struct frontend *fe, struct bytes from, bool is_utf8, struct bytes body);
+/* The caller sets share, the ids and origin, and adds the body. */
+struct fe_message *fe_message_new(struct frontend *fe, struct bytes from, bool is_utf8);
+/* M takes the memory of BODY, which is left empty. */
+void fe_message_adopt_body(struct fe_message *m, struct buffer *body);
 void fe_message_unref(struct fe_message *m);
 
 struct fe_recipient {

@@ -52,7 +52,7 @@ struct fe_delivery {
 	char why[160];  /* why the last flight failed */
 };
 
-struct fe_message *fe_message_new(struct frontend *fe, struct bytes from, bool is_utf8, struct bytes body)
+struct fe_message *fe_message_new(struct frontend *fe, struct bytes from, bool is_utf8)
 {
 	struct fe_message *m = must_calloc(1, sizeof(*m));
 	struct buffer mail = { 0 };
@@ -60,14 +60,20 @@ struct fe_message *fe_message_new(struct frontend *fe, struct bytes from, bool i
 	m->refs = 1;
 	m->fe = fe;
 	m->is_utf8 = is_utf8;
-	m->size = body.n;
-	lmtp_data_write(&m->wire, body);
 	buffer_add_u8(&mail, '<');
 	(void)lmtp_address_write(&mail, from);
 	buffer_add_u8(&mail, '>');
 	m->mail = bytes_to_str(buffer_bytes(&mail));
 	buffer_fini(&mail);
 	return m;
+}
+
+void fe_message_adopt_body(struct fe_message *m, struct buffer *body)
+{
+	m->size = body->n;
+	m->wire = *body;
+	*body = (struct buffer){ 0 };
+	lmtp_data_convert(&m->wire);
 }
 
 void fe_message_unref(struct fe_message *m)

@@ -71,7 +71,7 @@ static void delivered(void *arg)
 
 static void deliver(struct fe_lmtp *s)
 {
-	struct fe_message *m = fe_message_new(s->fe, buffer_bytes(&s->from), s->is_utf8, buffer_bytes(&s->body));
+	struct fe_message *m = fe_message_new(s->fe, buffer_bytes(&s->from), s->is_utf8);
 	struct fe_recipient **group = must_calloc(s->rcpt_count, sizeof(*group));
 	bool *taken = must_calloc(s->rcpt_count, sizeof(*taken));
 
@@ -79,7 +79,7 @@ static void deliver(struct fe_lmtp *s)
 	m->share = s->share;
 	s->share = (struct inflight_share){ 0 };
 	m->origin = must_strdup(conn_peer(s->line.conn));
-	buffer_fini(&s->body);
+	fe_message_adopt_body(m, &s->body);
 	s->deliveries = must_calloc(s->rcpt_count, sizeof(*s->deliveries));
 	s->waiters = must_calloc(s->rcpt_count, sizeof(*s->waiters));
 	line_session_enter(&s->line, FLMTP_DELIVERING);

@@ -1,7 +1,7 @@
 /* lmtp_data.c - five states at the lines' starts and ends; what is between goes over in one copy. */
 #include "lmtp_data.h"
 
-#include <string.h>
+#include "text_scan.h"
 
 static void keep(struct buffer *to, struct bytes b, size_t limit, bool *over)
 {
@@ -17,16 +17,14 @@ static void keep(struct buffer *to, struct bytes b, size_t limit, bool *over)
 /* The offset of the first CR that begins CR LF dot or is too near the end to tell; else the length of B. */
 static size_t find_cr_before_dot(struct bytes b)
 {
-	for (size_t at = 0; at < b.n; at++) {
-		const uint8_t *cr = memchr(b.p + at, '\r', b.n - at);
+	const size_t tail = b.n > 2 ? b.n - 2 : 0;
 
-		if (cr == NULL)
-			break;
-		at = (size_t)(cr - b.p);
-		if (b.n - at < 3 || (cr[1] == '\n' && cr[2] == '.'))
-			return at;
+	for (size_t lf = 0; lf < b.n; lf++) {
+		lf += text_scan_lf_before(bytes_from(b, lf), '.');
+		if (lf > 0 && lf < b.n && b.p[lf - 1] == '\r')
+			return lf - 1;
 	}
-	return b.n;
+	return tail + bytes_find(bytes_from(b, tail), '\r');
 }
 
 enum lmtp_data_result lmtp_data_take(struct lmtp_data *d, struct bytes in, struct buffer *to, size_t limit,
@@ -90,9 +88,14 @@ enum lmtp_data_result lmtp_data_take(struct lmtp_data *d, struct bytes in, struc
 	return LMTP_DATA_MORE;
 }
 
+static struct bytes data_terminator_of(struct bytes body)
+{
+	return body.n == 0 || bytes_ends(body, BYTES_LIT("\r\n")) ? BYTES_LIT(".\r\n") : BYTES_LIT("\r\n.\r\n");
+}
+
 void lmtp_data_write(struct buffer *to, struct bytes body)
 {
-	bool ends_line = body.n == 0 || bytes_ends(body, BYTES_LIT("\r\n"));
+	const struct bytes terminator = data_terminator_of(body);
 
 	(void)buffer_reserve(to, body.n + body.n / 64 + 16);
 	if (body.n > 0 && body.p[0] == '.')
@@ -110,9 +113,21 @@ void lmtp_data_write(struct buffer *to, struct bytes body)
 		buffer_add_u8(to, '.');
 		body = bytes_from(body, n + 2);
 	}
-	if (!ends_line)
-		buffer_add(to, BYTES_LIT("\r\n"));
-	buffer_add(to, BYTES_LIT(".\r\n"));
+	buffer_add(to, terminator);
+}
+
+void lmtp_data_convert(struct buffer *body)
+{
+	const struct bytes text = buffer_bytes(body);
+	struct buffer stuffed = { 0 };
+
+	if (!bytes_starts(text, BYTES_LIT(".")) && text_scan_lf_before(text, '.') == text.n) {
+		buffer_add(body, data_terminator_of(text));
+		return;
+	}
+	lmtp_data_write(&stuffed, text);
+	buffer_fini(body);
+	*body = stuffed;
 }
 
 void lmtp_data_replace_nuls(struct buffer *body)

@@ -38,5 +38,7 @@ void lmtp_data_replace_nuls(struct buffer *body);
 /* Append BODY as it goes over the wire: dots stuffed, a CR LF added where it does not end with one, and the lone dot.
  */
 void lmtp_data_write(struct buffer *to, struct bytes body);
+/* Replace BODY by what lmtp_data_write() makes of it. It is copied only if a line begins with a dot. */
+void lmtp_data_convert(struct buffer *body);
 
 #endif

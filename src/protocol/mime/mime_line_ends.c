@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "text_scan.h"
+
 struct crlf_copy {
 	struct bytes message;
 	size_t at; /* MESSAGE is copied up to here */
@@ -13,8 +15,8 @@ size_t mime_count_bare_lf(struct bytes text)
 {
 	size_t count = 0;
 
-	for (size_t at = bytes_find(text, '\n'); at < text.n; at += 1 + bytes_find(bytes_from(text, at + 1), '\n'))
-		count += at == 0 || text.p[at - 1] != '\r';
+	for (size_t at = text_scan_bare_lf(text); at < text.n; at += 1 + text_scan_bare_lf(bytes_from(text, at + 1)))
+		count++;
 	return count;
 }
 

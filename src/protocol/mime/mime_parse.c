@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "mime_private.h"
+#include "text_scan.h"
 
 struct parser {
 	struct bytes message;
@@ -118,7 +119,7 @@ static struct delimiter find_delimiter(const struct parser *ps, struct bytes bou
 
 		if (rest.p[0] == '-' && is_delimiter(bytes_sub(rest, 0, n), boundary, &d.is_last))
 			return d;
-		at = d.end;
+		at += n + text_scan_lf_before(bytes_from(rest, n), '-') + 1;
 	}
 	return (struct delimiter){ end, end, true };
 }

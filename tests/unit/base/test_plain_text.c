@@ -1,13 +1,15 @@
-/* Lists in a configuration, and text for terminals. */
+/* Lists in a configuration, text for terminals, and searches in text. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include <cmocka.h>
 
 #include "config_lines.h"
 #include "terminal.h"
+#include "text_scan.h"
 
 static void remarks_and_commas_are_not_accounts(void **state)
 {
@@ -72,11 +74,40 @@ static void controls_are_escaped(void **state)
 	}
 }
 
+/* Each byte stands at each place of each length, so also at the edges of the vectors, and just outside the text. */
+static void scans_find_the_first_match_at_any_place(void **state)
+{
+	static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+	uint8_t memory[54], *const p = memory + 1;
+
+	(void)state;
+	for (size_t n = 0; n <= 50; n++) {
+		for (size_t at = 0; at <= n; at++) {
+			for (int c = 0; c < 256; c++) {
+				const struct bytes text = bytes_make(p, n);
+				const bool is_digit = c != 0 && strchr(digits, c) != NULL;
+
+				memset(memory, 'x', sizeof(memory));
+				p[at] = (uint8_t)c;
+				assert_int_equal(text_scan_past_base64(text), is_digit ? n : at);
+				p[at + 1] = '.';
+				assert_int_equal(text_scan_lf_before(text, '.'), c == '\n' && at + 1 < n ? at : n);
+				assert_int_equal(text_scan_lf_before(text, '-'), n);
+				memory[at] = (uint8_t)c;
+				p[at] = '\n';
+				if (c != '\n')
+					assert_int_equal(text_scan_bare_lf(text), c == '\r' && at > 0 ? n : at);
+			}
+		}
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(remarks_and_commas_are_not_accounts),
 		cmocka_unit_test(controls_are_escaped),
+		cmocka_unit_test(scans_find_the_first_match_at_any_place),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

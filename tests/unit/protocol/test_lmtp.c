@@ -128,7 +128,9 @@ static void body_over_the_limit_is_dropped_and_its_end_still_found(void **state)
 
 static void written_body_is_read_back_the_same(void **state)
 {
-	static const char *const bodies[] = { "", ".", ".\r\n", "a\r\n.\r\n..\r\nb\r\n", "a\n.\nb\r\n", "\r\n.\r\n" };
+	static const char *const bodies[] = {
+		"", ".", ".\r\n", "a\r\n.\r\n..\r\nb\r\n", "a\n.\nb\r\n", "\r\n.\r\n", "a.b", "a\r\n", "a\r"
+	};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(bodies) / sizeof(bodies[0]); i++) {
@@ -141,6 +143,8 @@ static void written_body_is_read_back_the_same(void **state)
 		if (want.n > 0 && !bytes_ends(want, BYTES_LIT("\r\n")))
 			body.n -= 2;
 		assert_true(bytes_equal(buffer_bytes(&body), want));
+		lmtp_data_convert(&body);
+		assert_true(bytes_equal(buffer_bytes(&body), buffer_bytes(&wire)));
 		buffer_fini(&wire);
 		buffer_fini(&body);
 	}

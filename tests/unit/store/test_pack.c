@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <sys/stat.h>
 
+#include "base64.h"
 #include "base64_run.h"
 #include "index.h"
 #include "pack_reclaim.h"
@@ -650,6 +651,44 @@ static void base64_of_any_shape_comes_back(void **state)
 	assert_true(runs > 2000);
 }
 
+/* Stored attachments depend on this, whatever converts them. The lines do not divide the pieces in which that is done.
+ */
+static void long_runs_have_the_content_of_standard_base64(void **state)
+{
+	struct buffer content = { 0 }, digits = { 0 };
+
+	srand(3);
+	for (int i = 0; i < 30000; i++)
+		buffer_add_u8(&content, (uint8_t)rand());
+	base64_encode(&digits, buffer_bytes(&content));
+	for (size_t line = 61; line < 20000; line += line < 77 ? 1 : 4019) {
+		struct buffer text = { 0 }, got = { 0 };
+		struct base64_run r;
+
+		for (struct bytes rest = buffer_bytes(&digits); rest.n > 0; rest = bytes_from(rest, line)) {
+			buffer_add(&text, bytes_sub(rest, 0, line));
+			buffer_add_str(&text, "\r\n");
+		}
+		assert_true(base64_run_find(buffer_bytes(&text), 0, 40, &r));
+		base64_run_decode(buffer_bytes(&text), &r, &got);
+		assert_true(bytes_equal(buffer_bytes(&got), buffer_bytes(&content)));
+		for (size_t offset = line - 4; offset < line + 4; offset++) {
+			size_t from, count;
+
+			buffer_clear(&got);
+			base64_run_content(&r, offset, r.size - offset, &from, &count);
+			base64_run_encode(&r, offset, r.size - offset, bytes_sub(buffer_bytes(&content), from, count),
+			                  &got);
+			assert_true(bytes_equal(buffer_bytes(&got),
+			                        bytes_sub(buffer_bytes(&text), offset, r.size - offset)));
+		}
+		buffer_fini(&text);
+		buffer_fini(&got);
+	}
+	buffer_fini(&content);
+	buffer_fini(&digits);
+}
+
 static void a_catalog_that_was_rewritten_releases_its_old_pages(void **state)
 {
 	struct store *s = open_with_boxes("released", STORE_LEVEL_PACKS);
@@ -676,6 +715,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(base64_of_any_shape_comes_back),
+		cmocka_unit_test(long_runs_have_the_content_of_standard_base64),
 		cmocka_unit_test(the_journal_shrinks_and_each_mailbox_has_few_extents),
 		cmocka_unit_test(new_mail_is_summarized_before_it_is_packed),
 		cmocka_unit_test(an_attachment_is_stored_once_and_erased_with_its_last_message),

@@ -150,6 +150,18 @@ bool builder_copy(struct extent_builder *b, const struct extent *from, const str
 	return true;
 }
 
+void builder_write_attachment(struct pack_job *j, struct attachment_id id, struct bytes content)
+{
+	struct extent_builder b = { .job = j,
+		                    .extent = { .stream = PACK_ATTACHMENTS, .owner = id.owner, .first = id.key },
+		                    .stored = j->blocks };
+
+	builder_add(&b, id.key, content, BYTES_NONE);
+	write_extent(&b, id.key);
+	j->blocks = b.stored;
+	buffer_fini(&b.open);
+}
+
 void builder_finish(struct extent_builder *b, uint64_t last)
 {
 	const struct extent *e = &b->extent;

@@ -29,6 +29,8 @@ void builder_add_old(struct extent_builder *b, const struct extent *from, size_t
 /* Add U without compressing it again, if that leaves no small block. STORED has all blocks of FROM. */
 bool builder_copy(struct extent_builder *b, const struct extent *from, const struct extent_unit *u,
                   struct bytes stored);
+/* Write CONTENT as the attachment ID, in an extent of its own. */
+void builder_write_attachment(struct pack_job *j, struct attachment_id id, struct bytes content);
 /* Write the rest, with a range that ends at LAST or behind it, and free B. */
 void builder_finish(struct extent_builder *b, uint64_t last);
 

@@ -42,6 +42,8 @@ void pack_job_add(struct pack_job *j, struct extent *e, struct bytes stored)
 void pack_job_cancel(struct pack_job *j)
 {
 	map_fini_with(&j->attachments, free);
+	buffer_fini(&j->decoded);
+	buffer_fini(&j->blocks);
 	pack_writer_close(&j->writer);
 	kv_end(&j->t);
 	(void)pthread_mutex_unlock(&j->packs->job_lock);

@@ -24,8 +24,9 @@ struct pack_job {
 	struct kv_txn *t; /* of the catalog, for the caller too */
 	uint64_t pack;
 	struct pack_writer writer;
-	uint64_t committed;     /* bytes, by pack_job_split() */
-	struct map attachments; /* those that are known to be intact, with a hash of their bytes */
+	uint64_t committed;            /* bytes, by pack_job_split() */
+	struct map attachments;        /* those that are known to be intact, with a hash of their bytes */
+	struct buffer decoded, blocks; /* reused for each attachment, because new memory costs a fault for each page */
 	bool is_failed;
 	struct fault why;
 };

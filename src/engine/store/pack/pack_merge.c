@@ -352,15 +352,10 @@ bool pack_job_put_attachment(struct pack_job *j, struct attachment_id id, struct
 	uint64_t *known = map_get(&j->attachments, name);
 
 	if (known == NULL) {
-		struct extent_builder b = {
-			.job = j, .extent = { .stream = PACK_ATTACHMENTS, .owner = id.owner, .first = id.key }
-		};
-
 		known = must_alloc(sizeof(*known));
 		(void)map_put(&j->attachments, name, known);
 		if (!hash_stored(j, id, known)) {
-			builder_add(&b, id.key, content, BYTES_NONE);
-			builder_finish(&b, id.key);
+			builder_write_attachment(j, id, content);
 			*known = entry_hash(content);
 			return true;
 		}

@@ -1,13 +1,16 @@
 /* packed_message.c - splits a message into text and attachments, and joins them again. */
 #include "packed_message.h"
 
+#include <sys/param.h>
+
 #include <openssl/sha.h>
 
 #include "base64_run.h"
 #include "cursor.h"
 
 #define HEAD_SIZE_BYTES sizeof(uint32_t)
-#define SIZE_OF_STUB (1u << 31) /* added to the size of the message */
+#define SIZE_OF_STUB (1u << 31)   /* added to the size of the message */
+#define COMPARED_TEXT (32u << 10) /* bytes at a time, which stay in the processor's cache */
 
 struct packed_run {
 	struct base64_run text;
@@ -43,20 +46,35 @@ static struct attachment_id attachment_id_of(struct bytes content)
 	return id;
 }
 
+/* Whether a reader gets the text of RUN in MESSAGE back from CONTENT. */
+static bool encodes_to_run(struct bytes content, struct bytes message, const struct base64_run *run)
+{
+	struct buffer again = { 0 };
+	bool is_same = true;
+
+	for (size_t offset = 0; is_same && offset < run->size; offset += COMPARED_TEXT) {
+		const size_t size = MIN(run->size - offset, COMPARED_TEXT);
+		size_t from, count;
+
+		buffer_clear(&again);
+		base64_run_content(run, offset, size, &from, &count);
+		base64_run_encode(run, offset, size, bytes_sub(content, from, count), &again);
+		is_same = bytes_equal(buffer_bytes(&again), bytes_sub(message, run->start + offset, size));
+	}
+	buffer_fini(&again);
+	return is_same;
+}
+
 /* False: the text has to stay in the message. */
 static bool store_attachment(struct pack_job *j, struct bytes message, struct packed_run *run)
 {
-	struct buffer content = { 0 }, again = { 0 };
-	bool ok;
+	struct bytes content;
 
-	base64_run_decode(message, &run->text, &content);
-	base64_run_encode(&run->text, 0, run->text.size, buffer_bytes(&content), &again);
-	run->id = attachment_id_of(buffer_bytes(&content));
-	ok = bytes_equal(buffer_bytes(&again), bytes_sub(message, run->text.start, run->text.size)) &&
-	     pack_job_put_attachment(j, run->id, buffer_bytes(&content));
-	buffer_fini(&content);
-	buffer_fini(&again);
-	return ok;
+	buffer_clear(&j->decoded);
+	base64_run_decode(message, &run->text, &j->decoded);
+	content = buffer_bytes(&j->decoded);
+	run->id = attachment_id_of(content);
+	return encodes_to_run(content, message, &run->text) && pack_job_put_attachment(j, run->id, content);
 }
 
 bool packed_message_write(struct pack_job *j, const struct packed_message *head, struct bytes message,

@@ -214,7 +214,9 @@ static bool open_partitions(struct backend *b, struct fault *why)
 {
 	const struct store_options options = {
 		.map_size = config_number(b->cfg, "index_map_size"),
-		.segment_size = config_number(b->cfg, "journal_segment_size"),
+		.segment_size = config_is_set(b->cfg, "journal_segment_size")
+		                        ? config_number(b->cfg, "journal_segment_size")
+		                        : 0,
 		.keywords_max = (unsigned)config_number(b->cfg, "imap_max_keywords"),
 		.expunge_delay = bytes_equal_nocase_str(bytes_of(config_string(b->cfg, "expunge_mode")), "delayed")
 		                         ? config_number(b->cfg, "expunge_delay")

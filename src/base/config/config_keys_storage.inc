@@ -2,7 +2,7 @@
 
 	/* Journal, index and disk */
 	{ "journal_checkpoint", "B", CONFIG_NUMBER, "256M", 1u << 16, 1ull << 44, "B", KEY_RELOAD | KEY_OF_DAEMON,
-	  "Bytes of journal after which a checkpoint of the index is written; a start or a snapshot begins from it. If not set, at least the size of the newest checkpoint" },
+	  "Bytes of journal after which a checkpoint of the index is written; a start or a snapshot begins from it. If not set, at least the size of the newest checkpoint, and less than the default in a [small partition](cluster.md#disk-space)" },
 	{ "copy_rate", "B", CONFIG_NUMBER, "0", 0, 1ull << 40, "B/s", KEY_RELOAD | KEY_OF_DAEMON,
 	  "The most bytes a second that a master reads for all members that are not in sync, beyond what its journal grows by meanwhile; 0: no ceiling. Copying also slows down when it delays commits" },
 	{ "digest_interval_s", "B", CONFIG_NUMBER, "60", 0, 1u << 20, NULL, KEY_RESTART | KEY_OF_DAEMON,
@@ -134,10 +134,10 @@
 	{ "search_converter_wait_s", "B", CONFIG_NUMBER, "30", 0, 3600, NULL, KEY_RELOAD | KEY_OF_DAEMON,
 	  "Seconds that one search may spend on attachments that have not been converted yet, before it is refused" },
 	{ "journal_keep", "B", CONFIG_NUMBER, "2G", 0, 1ull << 50, "B", KEY_RELOAD | KEY_OF_DAEMON,
-	  "Newest bytes of the journal that stay complete, for members that were away" },
+	  "Newest bytes of the journal that stay complete, for members that were away and for incremental backups. If not set, a partition keeps [only what it needs](cluster.md#disk-space), up to the default" },
 	{ "compact_rate", "B", CONFIG_NUMBER, "16M", 1u << 16, 1ull << 40, "B/s", KEY_RELOAD | KEY_OF_DAEMON,
 	  "Bytes a second written while the space of expunged messages is reclaimed" },
 	{ "journal_segment_size", "B", CONFIG_NUMBER, "64M", 64u << 10, 1ull << 40, "B", KEY_RESTART | KEY_OF_DAEMON,
-	  "Size at which a new journal segment is started" },
+	  "Size at which a new journal segment is started. If not set, it grows with the partition from 8M to the default" },
 	{ "index_map_size", "MBF", CONFIG_NUMBER, "64G", 1u << 20, 1ull << 44, "B", KEY_RESTART | KEY_OF_DAEMON,
 	  "Largest size of an LMDB environment; memory and disk are used only as needed. A backend reserves twice as much address space, and 256M more" },

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "backup_marks.h"
 #include "backup_reader.h"
 #include "backup_retention.h"
 #include "backup_set.h"
@@ -210,13 +211,31 @@ static bool check_archived_mail(const struct directory_run *r, struct fault *why
 	return ok || fault_context(why, "the backup was made, but is incomplete");
 }
 
+/* The member then keeps the entries that the next run adds. */
+static void mark_backed_up(const struct directory_run *r)
+{
+	const struct partition_options *all = &r->partitions.all;
+
+	for (size_t i = 0; i < all->count; i++) {
+		char *path = backup_set_path(r->dir, i, all->names[i]);
+		struct backup_manifest m = { 0 };
+
+		if (backup_manifest_read(path, &m, NULL) && m.base_count > 0)
+			backup_mark_set(all->at[i].dir, path, m.bases[0].last);
+		backup_manifest_fini(&m);
+		free(path);
+	}
+}
+
 /* The first retry follows the deletion of expired backups, and the second that of others. */
 static bool copy_with_room(struct directory_run *r, struct fault *why)
 {
 	for (unsigned retries = 0;; retries++) {
 		*r->request.has_copy_failed_r = false;
-		if (backup_set_make(&r->partitions.all, r->dir, &r->request, why))
+		if (backup_set_make(&r->partitions.all, r->dir, &r->request, why)) {
+			mark_backed_up(r);
 			return true;
+		}
 		if (retries == MAX_COPY_RETRIES || !*r->request.has_copy_failed_r || !prunes(r) || !make_room(r, why))
 			return false;
 	}

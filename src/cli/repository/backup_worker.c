@@ -6,6 +6,7 @@
 
 #include "backup_cluster.h"
 #include "backup_holding.h"
+#include "backup_marks.h"
 #include "backup_round.h"
 #include "backup_settings.h"
 #include "backup_source.h"
@@ -71,6 +72,15 @@ static void report_findings(const struct repository_run *run, json_t *outcome)
 	registry_set_number(outcome, "replaced", json_get_number(outcome, "replaced") + run->replaced);
 }
 
+/* The member then keeps the entries that the next run adds. */
+static void mark_uploaded(const struct repository_run *run)
+{
+	const json_t *parts = json_object_get(run->point.record, "partitions");
+
+	for (size_t i = 0; i < run->partitions->count; i++)
+		backup_mark_set(run->partitions->at[i].dir, NULL, json_get_number(json_array_get(parts, i), "last"));
+}
+
 static bool store_point(struct repository_run *run, const json_t *job, json_t *outcome, struct fault *why)
 {
 	struct repository *r = run->repository;
@@ -92,6 +102,7 @@ static bool store_point(struct repository_run *run, const json_t *job, json_t *o
 	storage_guard_mark(&run->point, standing_of_job(job));
 	if (!repository_commit(run, why))
 		return false;
+	mark_uploaded(run);
 	repository_repair(run);
 	return true;
 }

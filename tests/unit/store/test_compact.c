@@ -12,6 +12,7 @@
 #include "store_compact.h"
 #include "store_core.h"
 #include "store_repair.h"
+#include "store_room.h"
 #include "store_transfer.h"
 
 static const struct store_compact_options at_once = { .keep = 0, .rate = 0 };
@@ -470,6 +471,87 @@ static void segments_before_an_unnamed_one_may_be_compacted(void **state)
 	free(is);
 }
 
+static uint64_t size_in_journal(const struct store *s, const char *name)
+{
+	char *path = must_printf("%s/%s", s->journal.dir, name);
+	struct stat st;
+
+	assert_int_equal(stat(path, &st), 0);
+	free(path);
+	return (uint64_t)st.st_size;
+}
+
+/* Returns the size of the segment that is begun for more than the open one can take. */
+static uint64_t begin_next_segment(struct store *s)
+{
+	const struct segment *open = s->journal.segments[s->journal.count - 1];
+	struct fault why;
+
+	assert_int_equal(store_reserve_space(s, open->size - open->used, INTENT_GROWS, &why), STORE_OK);
+	store_take_compaction_reserve(s);
+	return s->journal.segments[s->journal.count - 1]->size;
+}
+
+static void segments_and_reserves_follow_the_size_of_the_store(void **state)
+{
+	struct store_options o = options("fitted");
+	struct arena a = { 0 };
+	struct fault why;
+	struct store *s;
+
+	(void)state;
+	o.segment_size = 0;
+	s = store_open(&o, &why);
+	assert_non_null(s);
+	(void)run(s, create("user.fred"), &a);
+	assert_int_equal(begin_next_segment(s), 8u << 20);
+	assert_int_equal(size_in_journal(s, "reserve"), 8u << 20);
+	assert_int_equal(size_in_journal(s, "spare"), 2u << 20);
+	store_fit_segments(s, 3ull << 30);
+	assert_int_equal(begin_next_segment(s), 16u << 20);
+	assert_int_equal(size_in_journal(s, "reserve"), 16u << 20);
+	assert_int_equal(size_in_journal(s, "spare"), 4u << 20);
+	store_fit_segments(s, 1ull << 40);
+	assert_int_equal(s->journal.fitted_size, 64u << 20);
+	store_close(&s);
+
+	s = store_open(&o, &why);
+	assert_non_null(s);
+	store_take_compaction_reserve(s);
+	assert_int_equal(size_in_journal(s, "reserve"), 8u << 20);
+	store_close(&s);
+
+	s = must_open("fitted");
+	store_fit_segments(s, 1ull << 40);
+	assert_int_equal(s->journal.fitted_size, options("fitted").segment_size);
+	store_close(&s);
+	arena_fini(&a);
+}
+
+static void a_message_that_is_larger_than_a_segment_enlarges_the_reserve(void **state)
+{
+	const size_t size = 9u << 20;
+	struct store_options o = options("enlarged");
+	char *text = must_calloc(size + 1, 1);
+	struct arena a = { 0 };
+	struct fault why;
+	struct store *s;
+
+	(void)state;
+	o.segment_size = 0;
+	s = store_open(&o, &why);
+	assert_non_null(s);
+	(void)run(s, create("user.fred"), &a);
+	memset(text, 'x', size);
+	assert_int_equal(append(s, "user.fred", text, "", NULL), STORE_OK);
+	store_fit_segments(s, store_mail_bytes(s));
+	store_take_compaction_reserve(s);
+	assert_in_range(size_in_journal(s, "reserve"), size, 10u << 20);
+	store_close(&s);
+	arena_fini(&a);
+	free(text);
+}
+
 static void failing_disk_leaves_all_as_it_is(void **state)
 {
 	struct store *s = wasteful("fail");
@@ -783,6 +865,8 @@ int main(void)
 		cmocka_unit_test(cached_read_leaves_the_disk_to_a_blocking_one),
 		cmocka_unit_test(crash_in_any_step_loses_nothing),
 		cmocka_unit_test(segments_before_an_unnamed_one_may_be_compacted),
+		cmocka_unit_test(segments_and_reserves_follow_the_size_of_the_store),
+		cmocka_unit_test(a_message_that_is_larger_than_a_segment_enlarges_the_reserve),
 		cmocka_unit_test(failing_disk_leaves_all_as_it_is),
 		cmocka_unit_test(nothing_is_dropped_by_the_word_of_entries_that_may_be_lost),
 		cmocka_unit_test(isolated_master_keeps_a_checkpoint_to_return_to),

@@ -10,6 +10,7 @@
 #include "conversion.h"
 #include "disk_space.h"
 #include "flusher.h"
+#include "journal_retention.h"
 #include "link.h"
 #include "log.h"
 #include "snapshot_send.h"
@@ -65,6 +66,7 @@ struct maintenance {
 	bool is_urgent;            /* space was low, and not all that can be freed has been freed yet */
 	lsn_t urgent_lsn;          /* the end of the closed segments when space was last low */
 	struct sync_position positions[REPLICA_MEMBERS_MAX];
+	struct journal_retention retention;
 };
 
 static void job_done(void *arg);
@@ -267,16 +269,6 @@ static bool may_try(const struct member_partition *p, enum maintenance_job job)
 	return clock_mono_ms() >= p->maintenance->not_before_ms[job];
 }
 
-/* Bytes of journal between checkpoints. Each has the complete index: at a fixed distance, what is written for one new
- * message would grow with the partition. */
-static uint64_t checkpoint_distance(const struct member_partition *p)
-{
-	const struct config *config = p->writer->o->config;
-	uint64_t distance = config_number(config, "journal_checkpoint"), newest = store_checkpoint_bytes(p->store);
-
-	return newest > distance && !config_is_set(config, "journal_checkpoint") ? newest : distance;
-}
-
 /* Only segments below a checkpoint can be compacted, so a low disk needs one behind its closed segments. */
 static bool is_checkpoint_due(const struct member_partition *p)
 {
@@ -284,7 +276,7 @@ static bool is_checkpoint_due(const struct member_partition *p)
 	bool is_wanted = t->wants_checkpoint || (t->is_urgent && store_checkpoint_lsn(p->store) < t->urgent_lsn);
 
 	return may_try(p, MAINTENANCE_CHECKPOINT) &&
-	       store_wants_checkpoint(p->store, is_wanted ? 0 : checkpoint_distance(p));
+	       store_wants_checkpoint(p->store, is_wanted ? 0 : retention_checkpoint_distance(&t->retention, p));
 }
 
 /* The first entry that a connected member has not stored yet, or that a snapshot needs; 0: there is none. */
@@ -340,8 +332,9 @@ struct store_compact_options maintenance_options(const struct member_partition *
 {
 	const struct config *config = p->writer->o->config;
 	const bool is_urgent = p->maintenance->is_urgent;
+	const uint64_t keep = retention_keep(&p->maintenance->retention, p);
 
-	return (struct store_compact_options){ .keep = is_urgent ? 0 : config_number(config, "journal_keep"),
+	return (struct store_compact_options){ .keep = is_urgent ? 0 : keep,
 		                               .hold = first_held_lsn(p),
 		                               .rate = config_number(config, "compact_rate"),
 		                               .is_urgent = is_urgent,
@@ -414,6 +407,7 @@ void maintenance_tick(struct member_partition *p)
 	bool is_low = disk_space_is_low(p);
 
 	shrink_shared_cache(p);
+	retention_tick(&t->retention, p, is_low);
 	maintenance_note_positions(p);
 	store_note_replicated(p->store, replica_replicated(p->writer->core));
 	store_tidy_index(p->store, conversion_state(p) == CONVERSION_RUNNING);

@@ -13,6 +13,7 @@ layer_sources += files(
   'follower.c',
   'intent_prefetch.c',
   'journal_gap.c',
+  'journal_retention.c',
   'kept_snapshot.c',
   'keyword_sweep.c',
   'maintenance.c',

@@ -1,5 +1,6 @@
 layer_sources += files(
   'archive_types.c',
+  'backup_marks.c',
   'compressed_body.c',
   'dump_text.c',
   'keyword_limits.c',

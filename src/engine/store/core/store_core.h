@@ -82,6 +82,8 @@ struct store {
 	_Atomic bool is_full; /* what adds to it is refused */
 	/* store_release_reserves() has removed COMPACTION_RESERVE, and nobody has tried to take it again. */
 	_Atomic bool has_released_reserve;
+	_Atomic uint64_t reserve_size; /* that this file should have */
+	bool fits_segments;            /* journal_segment_size is not set */
 	uint64_t freed;                /* bytes of bodies that nothing refers to any more, since the opening */
 	atomic_uint_fast64_t repaired; /* entries put back, since the opening */
 	_Atomic lsn_t restored;        /* from a backup, up to here; 0: it was not, or a term has begun since */

@@ -12,6 +12,8 @@
 
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/param.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "alloc.h"
@@ -22,6 +24,8 @@
 #include "store_core.h"
 
 #define HOLD_MIN (1u << 20)
+#define MIN_FITTED_SEGMENT (8u << 20) /* a smaller reserve could not take a pack's largest extent */
+#define MAIL_PER_SEGMENT 128          /* times its size */
 /* While one reader stands still, no page that later commits replace is used again. */
 #define MAP_MORE (256u << 20)
 /* Fewer fit what a new segment leaves for the index (journal_open.c). */
@@ -68,7 +72,7 @@ bool store_has_map_left(struct store *s)
 
 bool store_hold_index_room(struct store *s, struct fault *why)
 {
-	const uint64_t more = s->journal.segment_size / 8;
+	const uint64_t more = s->journal.fitted_size / 8;
 
 	return kv_hold_room(s->kv, (size_t)(more > HOLD_MIN ? more : HOLD_MIN), why);
 }
@@ -80,17 +84,71 @@ bool store_keeps_room(struct store *s, struct fault *why)
 	return journal_keep_spare(&s->journal, why) && store_hold_index_room(s, why);
 }
 
-/* It has the size of a segment. Only a single large entry can need more. */
+/* ---- the sizes of segments and reserves ---- */
+
+static uint64_t largest_segment(const struct journal *j)
+{
+	uint64_t largest = 0;
+
+	for (size_t i = 0; i < j->count; i++)
+		largest = MAX(largest, j->segments[i]->used);
+	return largest;
+}
+
+void store_fit_segments(struct store *s, uint64_t mail_bytes)
+{
+	struct journal *j = &s->journal;
+
+	while (2 * j->fitted_size <= MIN(mail_bytes / MAIL_PER_SEGMENT, j->segment_size)) {
+		j->fitted_size = 2 * j->fitted_size;
+		j->has_spare = false; /* it has to grow, too */
+	}
+	/* A large message, a snapshot or an earlier release may have left a larger segment. */
+	s->reserve_size = MIN(MAX(largest_segment(j), j->fitted_size), j->segment_size);
+}
+
+void store_begin_fitting(struct store *s, uint64_t mail_bytes)
+{
+	if (s->fits_segments)
+		s->journal.fitted_size = MIN_FITTED_SEGMENT;
+	store_fit_segments(s, mail_bytes);
+}
+
+/* It grows only while there is room to spare, so that it does not take what a full disk has just regained. */
+static void resize_reserve(const char *path, uint64_t size, uint64_t wanted)
+{
+	int fd;
+
+	if (size == wanted || (size < wanted && file_space(path).available < 4 * wanted))
+		return;
+	fd = file_open(path, O_RDWR, 0600, NULL);
+	if (fd < 0)
+		return;
+	if (size > wanted || posix_fallocate(fd, 0, (off_t)wanted) != 0)
+		(void)!ftruncate(fd, (off_t)MIN(size, wanted));
+	file_close(&fd);
+}
+
+static void create_reserve(const char *path, uint64_t size)
+{
+	int fd = file_open(path, O_RDWR | O_CREAT, 0600, NULL);
+
+	/* A partial reserve would keep a complete one from being taken later. */
+	if (fd >= 0 && posix_fallocate(fd, 0, (off_t)size) != 0)
+		(void)unlink(path);
+	file_close(&fd);
+}
+
 void store_take_compaction_reserve(struct store *s)
 {
 	char *path = must_printf("%s/" COMPACTION_RESERVE, s->journal.dir);
-	int fd = access(path, F_OK) != 0 ? file_open(path, O_RDWR | O_CREAT, 0600, NULL) : -1;
+	struct stat st;
 
 	s->has_released_reserve = false;
-	/* A partial reserve would keep a complete one from being taken later. */
-	if (fd >= 0 && posix_fallocate(fd, 0, (off_t)s->journal.segment_size) != 0)
-		(void)unlink(path);
-	file_close(&fd);
+	if (stat(path, &st) != 0)
+		create_reserve(path, s->reserve_size);
+	else if (s->fits_segments)
+		resize_reserve(path, (uint64_t)st.st_size, s->reserve_size);
 	free(path);
 }
 

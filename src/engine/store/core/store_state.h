@@ -12,7 +12,7 @@ struct store;
 struct store_options {
 	const char *dir;         /* the partition's directory; made where missing */
 	uint64_t map_size;       /* index_map_size; 0: default */
-	uint64_t segment_size;   /* journal_segment_size; 0: 64 MiB */
+	uint64_t segment_size;   /* journal_segment_size; 0: up to 64 MiB, by the size of the store */
 	uint64_t verify_rate;    /* bytes a second that store_verify() reads; 0: as fast as it can */
 	unsigned keywords_max;   /* imap_max_keywords, 1..KEYWORD_SLOTS; 0: its default */
 	uint64_t expunge_delay;  /* seconds that expunged messages are kept at least; 0: they are gone at once */

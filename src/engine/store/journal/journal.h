@@ -48,7 +48,8 @@ struct journal {
 	char *dir;
 	journal_check_fn *check;
 	uint64_t segment_size;
-	struct segment **segments; /* in order; the pointers stay */
+	_Atomic uint64_t fitted_size; /* of new segments: segment_size, or less in a small store (store_room.h) */
+	struct segment **segments;    /* in order; the pointers stay */
 	size_t count, cap;
 	struct store_epoch *epochs;
 	size_t epoch_count, epoch_cap;

@@ -314,6 +314,7 @@ bool journal_open(struct journal *j, const char *dir, uint64_t segment_size, boo
 	*j = (struct journal){ .dir = must_strdup(dir),
 		               .check = check,
 		               .segment_size = segment_size,
+		               .fitted_size = segment_size,
 		               .first_whole = 1,
 		               .is_reader = is_reader };
 	(void)pthread_mutex_init(&j->lock, NULL);

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -67,7 +68,7 @@ static char *spare_path(const struct journal *j)
 
 bool journal_keep_spare(struct journal *j, struct fault *why)
 {
-	uint64_t size = j->segment_size / 8 > SPARE_MIN ? j->segment_size / 8 : SPARE_MIN;
+	const uint64_t size = MAX(MIN(j->segment_size / 8, j->fitted_size / 4), SPARE_MIN);
 	char *path = spare_path(j);
 	struct stat st;
 	int fd;
@@ -298,7 +299,7 @@ static bool begin_segment(struct journal *j, uint64_t size, uint64_t need, bool 
 
 bool journal_new_segment(struct journal *j, uint64_t need, bool may_use_spare, struct fault *why)
 {
-	const uint64_t size = j->segment_size > need + SEGMENT_HEADER ? j->segment_size : need + SEGMENT_HEADER;
+	const uint64_t size = MAX(j->fitted_size, need + SEGMENT_HEADER);
 
 	return begin_segment(j, size, need, may_use_spare, why);
 }

@@ -115,6 +115,7 @@ static struct store *open_store(const struct store_options *o, bool is_restoring
 	opened->lock_fd = -1;
 	opened->segment_size = o->segment_size == 0 ? SEGMENT_DEFAULT : o->segment_size;
 	store_init(s, o->dir);
+	s->fits_segments = o->segment_size == 0;
 	s->map_size = o->map_size;
 	s->archive = o->archive;
 	store_turns_init(s, o);

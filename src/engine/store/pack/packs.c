@@ -341,10 +341,14 @@ bool packs_are_held(const struct packs *p)
 	return is_held;
 }
 
-void packs_measure(struct packs *p, struct kv_txn *t)
+void packs_measure(struct packs *p)
 {
 	struct packs_size messages = { 0 }, summaries = { 0 };
+	bool is_failed;
+	struct kv_txn *t = packs_snapshot(p, &is_failed, NULL);
 
+	if (t == NULL)
+		return;
 	for (struct catalog_pack row = { 0 }; catalog_next_pack(t, row.id + 1, &row);) {
 		struct packs_size *size = pack_is_summary(row.id) ? &summaries : &messages;
 
@@ -352,6 +356,7 @@ void packs_measure(struct packs *p, struct kv_txn *t)
 		size->bytes += row.present;
 		size->live += row.live;
 	}
+	kv_end(&t);
 	(void)pthread_mutex_lock(&p->lock);
 	p->messages = messages;
 	p->summaries = summaries;

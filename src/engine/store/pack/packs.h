@@ -57,7 +57,7 @@ bool packs_are_held(const struct packs *p);
 
 /* As of the last packs_measure(), which reads a row for each pack. */
 void packs_get_size(struct packs *p, struct packs_size *messages_r, struct packs_size *summaries_r);
-void packs_measure(struct packs *p, struct kv_txn *t);
+void packs_measure(struct packs *p);
 
 /* Summaries are rebuilt when they are damaged. A report names the first key of an extent, and is remembered until it is
  * taken. */

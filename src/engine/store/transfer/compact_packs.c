@@ -121,7 +121,7 @@ static bool is_old_empty(const struct old_segment *o)
 /* The first neighbours that are worth a step, with the empty ones around them. */
 static struct run choose_run(const struct store *s, struct compaction *c)
 {
-	const uint64_t limit = (c->lacks_space ? 1 : PACKED_SEGMENTS) * s->journal.segment_size;
+	const uint64_t limit = c->lacks_space ? s->journal.fitted_size : PACKED_SEGMENTS * s->journal.segment_size;
 	struct run r = { 0 };
 	bool is_worthwhile = false;
 
@@ -231,6 +231,9 @@ bool packing_step(struct store *s, struct compaction *c)
 	                                 segments_check_checkpoint(s, c) && list_live_bodies(s, c, &r, &bodies) &&
 	                                 compact_pack_list(s, c, &bodies, 0, &failed, &is_committed));
 
+	/* No round of recent mail has done this for these bodies. A failure only leaves more extents. */
+	if (ok && is_committed && recent_is_enabled(&c->o))
+		(void)summaries_merge(s, c, (const void *)bodies.p, bodies.n / sizeof(lsn_t));
 	buffer_fini(&bodies);
 	/* The queue's runs would no longer fit the segments. */
 	c->queue_count = c->queue_at = 0;
@@ -318,8 +321,6 @@ bool reclaiming_step(struct store *s, struct compaction *c, bool erases_all, boo
 		                  .is_alive = is_in_index,
 		                  .arg = s };
 	const bool ok = packs_reclaim(s->packs, &r, &c->why);
-	struct kv_txn *t;
-	bool is_failed;
 
 	*is_done_r = ok && r.is_done;
 	c->is_held = r.is_held;
@@ -329,9 +330,7 @@ bool reclaiming_step(struct store *s, struct compaction *c, bool erases_all, boo
 		c->reclaim_ms = c->o.now_ms + HELD_RETRY_MS;
 	if (!ok || r.is_done)
 		c->jobs_since_reclaim = 0;
-	if ((t = packs_snapshot(s->packs, &is_failed, NULL)) != NULL)
-		packs_measure(s->packs, t);
-	kv_end(&t);
+	packs_measure(s->packs);
 	(void)segments_pace(s, c, r.written);
 	return ok;
 }

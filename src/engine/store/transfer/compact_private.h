@@ -196,6 +196,7 @@ bool compact_report_index(const struct store *s, struct compaction *c);
 
 /* ---- compact_recent.c ---- */
 
+bool recent_is_enabled(const struct store_compact_options *o);
 /* The entry up to which recent mail is to be packed now; 0: none is. Writer's thread. */
 lsn_t recent_next(struct store *s, const struct store_compact_options *o);
 bool recent_step(struct store *s, struct compaction *c);

@@ -55,11 +55,16 @@ static lsn_t last_settled(struct store *s, const struct store_compact_options *o
 	return o->hold != 0 && o->hold <= last ? o->hold - 1 : last;
 }
 
+bool recent_is_enabled(const struct store_compact_options *o)
+{
+	return o->recent_min != 0 && !o->is_urgent && o->erase_to == 0;
+}
+
 lsn_t recent_next(struct store *s, const struct store_compact_options *o)
 {
 	struct recent_packing *r = &s->transfer->compaction->recent;
 
-	if (o->recent_min == 0 || o->is_urgent || o->erase_to != 0)
+	if (!recent_is_enabled(o))
 		return r->target = 0;
 	if (r->target != 0 && (r->target <= recent_done(s) || r->target > store_applied_lsn(s)))
 		r->target = 0;

@@ -236,7 +236,7 @@ static bool survey(struct store *s, struct compaction *c)
 	for (size_t i = 0; i < c->old_count;) {
 		const bool is_packed = s->packs->catalog != NULL && c->old[i].last <= c->packed_to;
 
-		i = is_packed ? i + 1 : add_run(c, i, s->journal.segment_size);
+		i = is_packed ? i + 1 : add_run(c, i, s->journal.fitted_size);
 	}
 	order_sort(c->queue, c->queue_count, sizeof(*c->queue), least_live_first);
 	c->surveyed_to = c->old_count > 0 ? c->old[c->old_count - 1].last : 0;

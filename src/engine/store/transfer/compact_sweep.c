@@ -77,11 +77,17 @@ struct sweep_step {
 	size_t rows;
 };
 
+/* On a full disk, the step's pack has to fit into the reserve. */
+static uint64_t sweep_step_bytes(const struct sweep_step *st)
+{
+	return st->c->lacks_space ? st->store->journal.fitted_size : st->store->journal.segment_size;
+}
+
 /* After a failure, a step takes only one extent. That may fit on the disk, and make room for the next. */
 static bool has_room(const struct sweep_step *st)
 {
 	return st->has_more && !st->job.is_failed && st->rows < (st->c->sweep.has_failed ? 1 : SWEEP_ROWS) &&
-	       pack_job_size(&st->job) < st->store->journal.segment_size / 2;
+	       pack_job_size(&st->job) < sweep_step_bytes(st) / 2;
 }
 
 static void fail_step(struct sweep_step *st)
@@ -147,7 +153,7 @@ static bool return_strays_of(struct sweep_step *st, struct kv_txn *t)
 			bytes += m.size;
 		}
 		st->at.key = m.uid;
-		fits = ++st->rows < SWEEP_ROWS && bytes < st->store->journal.segment_size;
+		fits = ++st->rows < SWEEP_ROWS && bytes < sweep_step_bytes(st);
 	}
 	index_scan_close(&scan);
 	number_set_sort(&bodies);

@@ -321,3 +321,8 @@ uint64_t store_mail_bytes(struct store *s)
 	store_pack_stats(s, &stats);
 	return stats.unpacked_bytes + stats.pack_bytes;
 }
+
+uint64_t store_journal_bytes_from(struct store *s, lsn_t lsn)
+{
+	return journal_bytes_from(&s->journal, lsn);
+}

@@ -5,7 +5,9 @@
 
 #include "alloc.h"
 #include "partition_files.h"
+#include "store_compact.h"
 #include "store_index.h"
+#include "store_room.h"
 #include "transfer_private.h"
 
 void store_transfer_init(struct store *s)
@@ -25,6 +27,8 @@ void store_transfer_fini(struct store *s)
 
 void store_transfer_open(struct store *s)
 {
+	packs_measure(s->packs);
+	store_begin_fitting(s, store_mail_bytes(s));
 	store_note_checkpoints(s);
 	store_compaction_tidy(s);
 }

@@ -141,9 +141,13 @@ EVENTS {{
         self.admin().logout()
 
     def index(self, user):
-        """Index the user's mail, and compact the index."""
-        for options in ["-i", "-u", user], ["-z", "data", "-t", "data", "-u", user]:
-            run("squatter", "-C", f"{self.dir}/imapd.conf", *options, stderr=subprocess.DEVNULL)
+        self.squatter("-i", "-u", user)
+
+    def compact_index(self, user):
+        self.squatter("-z", "data", "-t", "data", "-u", user)
+
+    def squatter(self, *options):
+        run("squatter", "-C", f"{self.dir}/imapd.conf", *options, stderr=subprocess.DEVNULL)
 
     def admin(self):
         host, port = self.imap.split(":")

@@ -23,6 +23,14 @@ def list_newest(c: imaplib.IMAP4) -> None:
     ok(c.uid("FETCH", ",".join(uids[:50]), OVERVIEW))
 
 
+def poll(c: imaplib.IMAP4) -> None:
+    """As a phone looks for new mail."""
+    ok(c.list())
+    for folder in "INBOX", *FOLDERS:
+        ok(c.status(folder, "(MESSAGES UNSEEN UIDNEXT)"))
+    ok(c.select())
+
+
 class Clients:
     def __init__(self, server: Server) -> None:
         self.server = server
@@ -72,10 +80,7 @@ class Clients:
         uid, turn = str(d.number + 1), d.user + d.number
         cold_mail.send(self.server.lmtp, [d])
         with self.connect(d.user) as phone:
-            ok(phone.list())
-            for folder in "INBOX", *FOLDERS:
-                ok(phone.status(folder, "(MESSAGES UNSEEN UIDNEXT)"))
-            ok(phone.select())
+            poll(phone)
             ok(phone.uid("FETCH", uid, OVERVIEW))
             if b"<cold.%d.%d." % (d.user, d.number) not in ok(phone.uid("FETCH", uid, "(BODY.PEEK[])"))[0][1]:
                 raise SystemExit(f"day: {self.server.name} returned the wrong message")

@@ -174,9 +174,13 @@ protocol imap {{
             time.sleep(0.1)  # it is starting
 
     def index(self, user):
-        """Index the user's INBOX, and compact the index."""
-        for words in ["index", "-u", user, "INBOX"], ["fts", "optimize", "-u", user]:
-            subprocess.run(TREE.command("/usr/bin/doveadm", "-c", f"{self.dir}/dovecot.conf", *words), check=True)
+        self.doveadm("index", "-u", user, "INBOX")
+
+    def compact_index(self, user):
+        self.doveadm("fts", "optimize", "-u", user)
+
+    def doveadm(self, *words):
+        subprocess.run(TREE.command("/usr/bin/doveadm", "-c", f"{self.dir}/dovecot.conf", *words), check=True)
 
     def pids(self):
         """Of all its processes: the master's descendants."""

@@ -1,5 +1,5 @@
 """A seeded generator of mail as people receive it today: HTML newsletters, notifications, personal mail and attachments.
-2,000 messages have about 163 MB. The language is invented, but its words have the lengths and the Zipf distribution of a real one."""
+2,000 messages have about 160 MB. The language is invented, but its words have the lengths and the Zipf distribution of a real one."""
 import base64
 import binascii
 import dataclasses
@@ -13,7 +13,7 @@ import textwrap
 # their hits are spread evenly, which is the worst case for an index of blocks.
 RARE_WORD, COMMON_WORD = "cormorant", "lavender"  # in the text of 30 and of 500 messages in 2,000
 SUBJECT_WORD, SENDER_WORD = "timetable", "henderson"  # in the Subject and in the From of 30 messages in 2,000
-RARE_PERIOD, COMMON_PERIOD = 67, 4
+PLACES = {RARE_WORD: (67, 3), COMMON_WORD: (4, 3), SUBJECT_WORD: (67, 9), SENDER_WORD: (67, 11)}  # the period, and the first message
 
 VOCABULARY_SIZE, PEOPLE, COMPANIES = 60_000, 300, 80
 MAX_ATTACHMENT = 2_000_000
@@ -35,6 +35,12 @@ class Sender:
     domain: str
     styles: list[str]  # a company's template, which all its messages share
     token_bytes: int  # of a tracking link
+
+
+def has_word(number: int, word: str) -> bool:
+    """Whether the message with this index has the planted WORD."""
+    period, first = PLACES[word]
+    return number % period == first
 
 
 def crlf(text: str) -> bytes:
@@ -68,7 +74,7 @@ class Generator:
         while len(words) < VOCABULARY_SIZE:
             syllables = choice((1, 1, 2) if len(words) < 2000 else (1, 2, 2, 2, 3))
             word = "".join(choice(ONSETS) + choice(VOWELS) + choice(CODAS) for _ in range(syllables)) + choice(ENDINGS)
-            if not any(planted[:6] in word for planted in (RARE_WORD, COMMON_WORD, SUBJECT_WORD, SENDER_WORD)):
+            if not any(planted[:6] in word for planted in PLACES):
                 words[word.translate(ACCENTS) if len(words) % 30 == 0 and len(words) > 100 else word] = None
         return list(words)
 
@@ -171,9 +177,9 @@ class Generator:
             signatures += self.signature("ARC-Seal: i=1; cv=none;", domain) + self.signature("ARC-Message-Signature: i=1;", domain)
             signatures += f"ARC-Authentication-Results: i=1; {results}"
         name = sender.name
-        if number % RARE_PERIOD == 11:
+        if has_word(number, SENDER_WORD):
             name = f"{name.split()[0]} {SENDER_WORD.title()}"
-        if number % RARE_PERIOD == 9:
+        if has_word(number, SUBJECT_WORD):
             subject += f" {SUBJECT_WORD}"
         return crlf(f"{received}Authentication-Results: {results}{signatures}From: {name} <{sender.address}>\nTo: you@example.org\n"
                     f"Subject: {encoded_word(subject)}\nDate: {date}\nMessage-ID: {message_id}\n{more}MIME-Version: 1.0\n")
@@ -206,7 +212,7 @@ class Generator:
 
     def message(self, number: int) -> bytes:
         r = self.random
-        planted = [word for word, period in ((RARE_WORD, RARE_PERIOD), (COMMON_WORD, COMMON_PERIOD)) if number % period == 3]
+        planted = [word for word in (RARE_WORD, COMMON_WORD) if has_word(number, word)]
         self.is_cjk, kind = r.random() < 0.04, r.random()
         if kind < 0.5:
             return self.bulk(number, r.randrange(50_000, 140_000), planted)

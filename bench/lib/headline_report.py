@@ -8,7 +8,7 @@ from typing import Optional
 SERVERS = "Roost", "Dovecot", "Cyrus"
 BEGIN, END = "<!-- headline: begin -->", "<!-- headline: end -->"
 TEXT, AHEAD, BEHIND = "#7a828c", "#2f81d6", "#e0641c"  # each is readable on white and on black
-LABELS_WIDTH, BARS_WIDTH, MARGIN, ROW_HEIGHT = 400, 400, 50, 24
+LABELS_WIDTH, BARS_WIDTH, MARGIN, ROW_HEIGHT = 480, 400, 50, 24
 
 
 @dataclasses.dataclass
@@ -18,13 +18,21 @@ class Row:
     values: dict[str, float] = dataclasses.field(default_factory=dict)  # by server
     failures: dict[str, str] = dataclasses.field(default_factory=dict)
     rounds: dict[str, list[dict[str, float]]] = dataclasses.field(default_factory=dict)
+    is_detail: bool = False  # it is published in the second table
+    is_relative: bool = False  # each server is compared with itself, so there is no ratio between them
 
     def ratio(self) -> Optional[float]:
         """To the better peer; above 1, Roost is ahead. A peer that has failed may be the better one, so then there is no ratio."""
         peers = [value for name, value in self.values.items() if name != "Roost"]
-        if self.failures or not peers or "Roost" not in self.values or min(self.values.values()) <= 0:
+        if self.is_relative or self.failures or not peers or "Roost" not in self.values or min(self.values.values()) <= 0:
             return None
         return self.values["Roost"] / max(peers) if self.is_rate else min(peers) / self.values["Roost"]
+
+    def cost_beside_dovecot(self) -> Optional[float]:
+        """Below 1, Roost is ahead."""
+        if self.is_rate or self.ratio() is None or "Dovecot" not in self.values:
+            return None
+        return self.values["Roost"] / self.values["Dovecot"]
 
 
 def number(value: float, digits: int = 3) -> str:
@@ -46,7 +54,7 @@ def table(rows: list[Row]) -> str:
 
 
 def chart(rows: list[Row]) -> str:
-    ratios = [(row.label, ratio) for row in rows if (ratio := row.ratio())]
+    ratios = [(row.label, ratio) for row in rows if not row.is_detail and (ratio := row.ratio())]
     low, high = min([0.5, *(ratio for _, ratio in ratios)]), max([2, *(ratio for _, ratio in ratios)])
     top, bottom, width = 52, 52 + ROW_HEIGHT * len(ratios), LABELS_WIDTH + BARS_WIDTH + 2 * MARGIN
 
@@ -70,11 +78,13 @@ def chart(rows: list[Row]) -> str:
     return "\n".join([*parts, "</svg>\n"])
 
 
-def has_markers(readme: pathlib.Path) -> bool:
-    return END in readme.read_text().partition(BEGIN)[2]
+def has_markers(page: pathlib.Path) -> bool:
+    return END in page.read_text().partition(BEGIN)[2]
 
 
-def publish(rows: list[Row], readme: pathlib.Path) -> None:
-    before, _, rest = readme.read_text().partition(BEGIN)
-    readme.write_text(f"{before}{BEGIN}\n\n{table(rows)}\n{END}{rest.partition(END)[2]}")
+def publish(rows: list[Row], readme: pathlib.Path, details: pathlib.Path) -> None:
+    for page in readme, details:
+        before, _, rest = page.read_text().partition(BEGIN)
+        text = table([row for row in rows if row.is_detail == (page == details)])
+        page.write_text(f"{before}{BEGIN}\n\n{text}\n{END}{rest.partition(END)[2]}")
     readme.with_name("headline.svg").write_text(chart(rows))

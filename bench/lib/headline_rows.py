@@ -1,14 +1,17 @@
 """What bench/headline measures. Each function is a group of rows that share their servers, and checks the answers that it times."""
 import imaplib
+import math
 import multiprocessing.pool
-import os
-import re
 from typing import Callable
 
 import cold_mail
+import generated_mail
+import headline_reads
+import headline_storing
 import samples
-from cold_disk import run as run_program
-from day_clients import OVERVIEW, ok
+from day_clients import FOLDERS, ok, poll
+from headline_meter import Meter
+from headline_reads import Mailbox
 from headline_report import Row
 from headline_run import Failure, Figures, Run
 from headline_variants import Backend, Pair
@@ -18,13 +21,11 @@ USER = cold_mail.user_name(0)
 IMAP_CONNECTIONS, LMTP_CONNECTIONS = 16, 20  # the second is Postfix's default for one destination
 LOGIN_PROCESSES = 2  # a handshake costs the client as much as the server, so one process would be the limit
 MESSAGES_AT_LOGIN = 5
-READS = {  # the label and the command
-    "fetch-list": ("FETCH of the list of {count:,} messages", f"FETCH 1:* {OVERVIEW}"),
-    "fetch-bodies": ("FETCH of their bodies", "FETCH 1:* (BODY.PEEK[])"),
-    "search-header": ("SEARCH SUBJECT", "SEARCH SUBJECT {subject}"),
-    "search-body": ("SEARCH BODY, with an index", "SEARCH BODY {body}"),
-    "sort": ("SORT by date", "SORT (REVERSE DATE) UTF-8 ALL")}
-DAY = {"day: processor seconds": "processor time, s", "day: MB written": "MB written", "day: private MB": "private memory, MB"}
+POLLING_USERS, SESSIONS_A_SECOND = 20, 25  # the second gives the sessions in a turn
+DAY = {"day: processor seconds": "a day's work without idle time and backups: processor time, s", "day: MB written": "that day: MB written",
+       "day: private MB": "that day: private memory, MB", "idle hour: processor seconds": "an idle hour: processor time, s"}
+GENERATED_ROWS = "store", "disk-generated", "index", "move"
+IDLE_S = 60  # the period of most timers
 
 
 def user_names(count: int) -> list[str]:
@@ -59,6 +60,24 @@ def time_writes(run: Run, row: Row, mode: str, users: list[str], connections: in
     run.take_turns(row, turn)
 
 
+def time_sessions(run: Run, label: str, users: list[str], work: Callable[[imaplib.IMAP4], object]) -> None:
+    """One session at a time, from its TLS handshake to its LOGOUT."""
+    def turn(server: Server, seconds: float) -> Figures:
+        count, meter = math.ceil(seconds * SESSIONS_A_SECOND), Meter(server)
+        for n in range(count):
+            with server.connect(users[n % len(users)]) as c:
+                work(c)
+        return {"done": count, "server_processor_ms": meter.ms_at_rest() / count}
+    run.take_turns(run.add(label), turn, "server_processor_ms")
+
+
+def create_folders(server: Server, users: list[str]) -> None:
+    for user in users:
+        with server.connect(user) as c:
+            for folder in FOLDERS:
+                c.create(folder)  # Roost's users have some already; a later STATUS fails if one is missing
+
+
 def rates(run: Run) -> None:
     users = user_names(run.a.users)
 
@@ -73,12 +92,18 @@ def rates(run: Run) -> None:
             with run.without(Pair):
                 run.take_turns(run.add("logins a second, with TLS and SELECT", True), log_in)
                 run.split_off(LoopbackRoost.name, "the same without TLS between Roost's daemons")
+        with run.without(Pair, LoopbackRoost):
+            if run.wants("login"):
+                time_sessions(run, "a login with TLS and SELECT, ms", users, lambda c: ok(c.select()))
+            if run.wants("poll"):
+                run.prepare("folders", 60, lambda server: create_folders(server, users[:POLLING_USERS]))
+                time_sessions(run, "a phone's poll of six folders, ms", users[:POLLING_USERS], poll)
         if "append" in run.a.only:
             with run.without(Pair, LoopbackRoost):
                 time_writes(run, run.add("APPENDs a second", True), "append", users[:IMAP_CONNECTIONS], IMAP_CONNECTIONS)
         if {"deliveries", "deliveries-pair"} & set(run.a.only):
             with run.without(LoopbackRoost):
-                time_writes(run, run.add("deliveries a second", True), "lmtp", users, LMTP_CONNECTIONS)
+                time_writes(run, run.add("deliveries a second, until acknowledged", True), "lmtp", users, LMTP_CONNECTIONS)
                 run.split_off(Pair.name, "the same to a synchronous pair of Roost")
 
 
@@ -86,48 +111,34 @@ def time_command(run: Run, row: Row, command: str) -> None:
     run.take_turns(row, lambda server, seconds: run.load(server, "noop", logins_of(server, [USER]), "--command", command, "--seconds", seconds / 4))
 
 
-def checked_answer(c: imaplib.IMAP4, command: str, mail: list[cold_mail.Delivery]) -> list[bytes]:
-    """The message numbers of a SEARCH or SORT. A FETCH is compared with MAIL instead."""
-    name, arguments = command.split(" ", 1)
-    ok(c.select())
-    ok(c.xatom(name, arguments))
-    data = c.response(name)[1]
-    if name != "FETCH":
-        return list(data[0].split())
-    if "BODY.PEEK" in command:
-        texts = [item[1] for item in data if isinstance(item, tuple)]
-        is_right = len(texts) == len(mail) and all(text.endswith(d.message().partition(b"\r\n\r\n")[2]) for text, d in zip(texts, mail))
-    else:
-        text = b"".join(b"".join(item) if isinstance(item, tuple) else item for item in data)
-        is_right = len(set(re.findall(cold_mail.MARK, text))) == len(mail) == text.count(b"BODYSTRUCTURE (")
-    if not is_right:
-        raise Failure(f"the answer to {command} differs from the mail")
-    return []
-
-
-def agree(one: list[bytes], other: list[bytes]) -> bool:
-    """The same messages. One in 100 may have another successor, because the servers repair invalid dates differently."""
-    return sorted(one) == sorted(other) and len(set(zip(one, one[1:])) - set(zip(other, other[1:]))) <= len(one) // 100
-
-
-def reads(run: Run) -> None:
-    mail = cold_mail.plan(run.corpus, "real", 1, run.a.messages)
-    with run.group([USER], searches=True):
-        run.prepare("fill", 150, lambda server: cold_mail.send(server.lmtp, mail))
-        run.prepare("compact", 60, lambda server: server.tidy())
-        run.prepare("index", 120, lambda server: server.index(USER))
-        for label, command in (READS[key] for key in READS if key in run.a.only):
-            row, answers = run.add(label.format(count=len(mail)) + ", ms"), {}
-            command = command.format(subject=run.a.subject_word, body=run.a.body_word)
-            for server in run.working():
-                with run.attempt(server.name, 30, row.failures), server.connect(USER) as c:
-                    answers[server.name] = checked_answer(c, command, mail)
-            for name, answer in answers.items():
-                if command.startswith(("SEARCH", "SORT")) and run.a.mail and not answer:
-                    row.failures[name] = "it has found nothing; choose words that the mail has"
-                elif len(answers) > 1 and not any(agree(answer, answers[other]) for other in answers if other != name):
-                    row.failures[name] = f"no other server has its answer of {len(answer)} messages"
-            time_command(run, row, command)
+def mailboxes(run: Run) -> None:
+    """Each mailbox has a user of its own. The generated mail comes first, so that the disk and the index have nothing else."""
+    a, users = run.a, user_names(5)
+    reads_folders = run.wants(*headline_reads.FOLDER_KINDS)
+    boxes = []
+    with run.group(users, searches=True, reuses_one=True, compresses=True):
+        if run.wants(*GENERATED_ROWS) or (reads_folders and "generated" in a.corpus):
+            generated = Mailbox("generated", 0, generated_mail.messages(a.generated))
+            costs = headline_storing.store(run, generated.mail, "generated", run.wants("store", "move"), run.wants("disk-generated"))
+            if run.wants("index"):
+                headline_storing.index_rows(run, generated.mail)
+            if reads_folders and "generated" in a.corpus:
+                boxes.append(generated)
+        if run.wants("attachments", "pieces"):
+            large = Mailbox("large", 1, generated_mail.with_attachments(a.attachments, headline_reads.PART_BYTES))
+            headline_storing.store(run, large.mail, "large", run.wants("attachments"))
+            boxes.append(large)
+        others = []
+        if reads_folders and "real" in a.corpus:
+            others.append(Mailbox("real", 2, [d.original for d in cold_mail.plan(run.corpus, "real", 1, a.messages)]))
+        if reads_folders and a.tenfold:
+            others.append(Mailbox("tenfold", 3, generated_mail.messages(10 * a.generated, seed=3)))
+        if run.wants(*headline_reads.KINDS):
+            warm_up = headline_reads.warm_up_mailbox(4)
+            headline_storing.store(run, [d for box in (*others, warm_up) for d in box.mail], "other")
+            headline_reads.measure(run, boxes + others, warm_up)
+        if run.wants("move"):
+            headline_storing.move_row(run, generated.mail, costs)
 
 
 def select(run: Run) -> None:
@@ -142,39 +153,22 @@ def select(run: Run) -> None:
             ok(c.store("1:*", "+FLAGS.SILENT", r"(\Seen)"))
     with run.group([USER], *([Backend] if "select-backend" in run.a.only else [])):
         run.prepare("fill", 150, fill)
-        time_command(run, run.add(f"SELECT of {run.a.large:,} messages, ms"), "SELECT INBOX")
-        run.split_off(Backend.name, "the same at Roost's backend, without a frontend, ms")
+        time_command(run, run.add(f"SELECT of {run.a.large:,} messages, repeated, elapsed ms"), "SELECT INBOX")
+        run.split_off(Backend.name, "the same at Roost's backend, without a frontend")
 
 
 def day(run: Run) -> None:
     failures: dict[str, str] = {}
-    options = "--roost", run.a.roost, "--dir", run.a.dir, "--idle", 1, *(["--mail", run.a.mail] if run.a.mail else []), *run.a.day_options.split()
-    figures = run.other_benchmark("day", 540, failures, *options)
-    run.rows += [Row(f"an ordinary day: {label}", values=figures[key] if figures else {}, failures=failures) for key, label in DAY.items()]
+    options = "--roost", run.a.roost, "--dir", run.a.dir, "--idle", IDLE_S, *(["--mail", run.a.mail] if run.a.mail else []), *run.a.day_options.split()
+    figures = run.other_benchmark("day", 600, failures, *options)
+    run.rows += [Row(label, values=figures[key] if figures else {}, failures=failures) for key, label in DAY.items()]
 
 
 def disk(run: Run) -> None:
-    """All files but the logs count. Roost has its search index, and the peers have none."""
     users = user_names(run.a.disk_users)
     mail = cold_mail.plan(run.corpus, "real", len(users), min(1000, run.a.messages))
-    size = sum(len(d.message()) for d in mail)
-
-    def allocated(server: Server) -> int:
-        os.sync()
-        return int(run_program("du", "-s", "-B1", "--exclude=*/dovecot/log", "--exclude=*/roost-host.*/[a-z]*.log", server.directory).split()[0])
-
-    def fill(server: Server) -> None:
-        cold_mail.deliver(server.lmtp, mail, 8)
-        if count_messages(server, users) != len(mail):
-            raise Failure("messages are missing")
-
-    def measure(label: str) -> None:
-        run.add(label).values = {server.name: allocated(server) / size for server in run.working()}
-    with run.group(users, compresses=True):
-        run.prepare("fill", 180, fill)
-        measure(f"disk space for a byte of mail, with {size / 1e6:,.0f} MB of new mail")
-        run.prepare("compact", 60, lambda server: server.tidy())
-        measure("the same after `roost compact`")
+    with run.group(users, searches=True, compresses=True):
+        headline_storing.store(run, mail, "real", shows_cost=True, shows_space=True)
 
 
 def failover(run: Run) -> None:
@@ -188,5 +182,7 @@ def failover(run: Run) -> None:
 
 
 GROUPS: dict[Callable[[Run], None], list[str]] = {  # with the names for --only
-    rates: ["logins", "logins-loopback", "deliveries", "deliveries-pair", "append"], reads: list(READS), select: ["select", "select-backend"],
+    rates: ["logins", "logins-loopback", "login", "poll", "deliveries", "deliveries-pair", "append"],
+    mailboxes: [*GENERATED_ROWS, "attachments", *headline_reads.KINDS], select: ["select", "select-backend"],
     day: ["day"], disk: ["disk"], failover: ["failover"]}
+EXTRA_ROWS = "logins-loopback", "select-backend"  # only on request

@@ -6,7 +6,6 @@ import imaplib
 import json
 import os
 import pathlib
-import resource
 import signal
 import statistics
 import subprocess
@@ -16,7 +15,7 @@ import time
 from typing import Any, Callable, Iterator
 
 from headline_report import Row
-from site_servers import Cyrus, Dovecot, Roost, Server
+from site_servers import Cyrus, Dovecot, Roost, Server, children_seconds
 
 Figures = dict[str, float]
 
@@ -26,10 +25,6 @@ class Failure(Exception):
 
 
 FAILURES = Failure, SystemExit, AssertionError, OSError, imaplib.IMAP4.error, subprocess.SubprocessError  # the shared modules raise the others
-
-
-def children_seconds() -> float:
-    return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
 
 
 class Run:
@@ -59,14 +54,17 @@ class Run:
             self.report(f"{name} failed: {failures[name]}")
 
     @contextlib.contextmanager
-    def group(self, users: list[str], *variants: Callable[..., Server], searches: bool = False, **dovecot: Any) -> Iterator[None]:
+    def group(self, users: list[str], *variants: Callable[..., Server], searches: bool = False, reuses_one: bool = False,
+              **dovecot: Any) -> Iterator[None]:
         """New servers with these USERS. VARIANTS are further layouts of Roost. With SEARCHES, the peers have a full-text index, which
-        other groups spare them. DOVECOT are the options that suit the group best."""
+        other groups spare them. With REUSES_ONE, they start no spare processes, so that consecutive sessions get the same warm process.
+        DOVECOT are the options that suit the group best."""
+        spare = {"spare": 0} if reuses_one else {}
         with tempfile.TemporaryDirectory(dir=self.top) as path, contextlib.ExitStack() as stack:
             os.chmod(path, 0o755)
             makers: dict[str, Callable[[pathlib.Path], Server]] = {
-                "Roost": lambda d: Roost(d, users, self.a.roost), "Dovecot": lambda d: Dovecot(d, users, searches=searches, **dovecot),
-                "Cyrus": lambda d: Cyrus(d, users, searches)}
+                "Roost": lambda d: Roost(d, users, self.a.roost), "Dovecot": lambda d: Dovecot(d, users, searches=searches, **spare, **dovecot),
+                "Cyrus": lambda d: Cyrus(d, users, searches, **spare)}
             names = list(self.a.servers)
             for n, variant in enumerate(variants if "Roost" in names else ()):
                 makers[f"variant{n}"] = functools.partial(variant, users=users, executable=self.a.roost)
@@ -101,9 +99,11 @@ class Run:
                 work(server)
                 server.settle()
 
-    def add(self, label: str, is_rate: bool = False) -> Row:
-        self.rows.append(Row(label, is_rate, failures={s.name: self.failures[s.name] for s in self.servers if s.name in self.failures}))
-        self.report(f"{label}; processes: " + json.dumps({server.name: server.daemons() for server in self.working()}))
+    def wants(self, *names: str) -> bool:
+        return any(name in self.a.only for name in names)
+
+    def add(self, label: str, is_rate: bool = False, **more: Any) -> Row:
+        self.rows.append(Row(label, is_rate, failures={s.name: self.failures[s.name] for s in self.servers if s.name in self.failures}, **more))
         return self.rows[-1]
 
     def split_off(self, variant: str, label: str) -> None:
@@ -116,15 +116,16 @@ class Run:
                 setattr(other, field, {"Roost" if name == variant else name: value for name, value in both.items() if name != "Roost"})
                 both.pop(variant, None)
 
-    def take_turns(self, row: Row, turn: Callable[[Server, float], Figures]) -> None:
-        """TURN lasts the given seconds. A short one warms the server up, and does not count."""
+    def take_turns(self, row: Row, turn: Callable[[Server, float], Figures], figure: str = "p50_ms") -> None:
+        """TURN lasts the given seconds. A short one warms the server up, and does not count. A row that is no rate shows FIGURE."""
+        self.report(f"{row.label}; processes: " + json.dumps({server.name: server.daemons() for server in self.working()}))
         for seconds in [self.a.seconds / 4, *[self.a.seconds] * self.a.rounds]:
             for server in self.working(row.failures):
                 with self.attempt(server.name, 5 * self.a.seconds + 15, row.failures):
                     row.rounds.setdefault(server.name, []).append(turn(server, seconds))
         for server in self.working(row.failures):
             del row.rounds[server.name][0]
-            row.values[server.name] = statistics.median(figures["rate" if row.is_rate else "p50_ms"] for figures in row.rounds[server.name])
+            row.values[server.name] = statistics.median(figures["rate" if row.is_rate else figure] for figures in row.rounds[server.name])
 
     def load(self, server: Server, mode: str, words: list[str], *options: object, processes: int = 1) -> Figures:
         """One turn of the load generator. The server's processor time includes the background work that the turn has caused."""

@@ -8,6 +8,7 @@ import json
 import os
 import pathlib
 import re
+import resource
 import socket
 import ssl
 import tempfile
@@ -18,7 +19,7 @@ import cyrus
 import dovecot
 import installed
 from cold_disk import run
-from hosts import Host, new_site
+from hosts import Host, edit, new_site
 from peer_logins import PASSWORD
 from roost import free_port, http, wait_for
 
@@ -34,6 +35,18 @@ def make_certificate(directory: pathlib.Path) -> tuple[str, str]:
     run("openssl", "genpkey", "-quiet", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256", "-out", key)
     run("openssl", "req", "-x509", "-days", 2, "-subj", "/CN=localhost", "-key", key, "-out", certificate)
     return certificate, key
+
+
+def children_seconds() -> float:
+    """The processor time of this program's children that have ended."""
+    return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+
+
+def allocated_bytes(*paths: pathlib.Path) -> int:
+    """Without the servers' logs."""
+    os.sync()
+    lines = run("du", "-s", "-B1", "--exclude=*/dovecot/log", "--exclude=*/roost-host.*/[a-z]*.log", *paths).splitlines()
+    return sum(int(line.split()[0]) for line in lines)
 
 
 def family(pid: int) -> Iterator[int]:
@@ -82,6 +95,9 @@ class Server(abc.ABC):
     def index(self, user: str) -> None:
         """Completes the full-text index of the user's INBOX."""
 
+    def compact_index(self, user: str) -> None:
+        """Makes a peer's index as small and fast as it can be. For Roost, tidy() does that."""
+
     def connect(self, user: str) -> imaplib.IMAP4:
         c = imaplib.IMAP4_SSL("127.0.0.1", self.imaps, ssl_context=TLS, timeout=120)
         c.socket().setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -100,6 +116,14 @@ class Server(abc.ABC):
                 own = time.clock_gettime(~int(process.name) << 3 | 2)  # the result of clock_getcpuclockid(3)
                 total += own + sum(map(int, of_children)) / os.sysconf("SC_CLK_TCK")
         return total
+
+    def is_running(self) -> bool:
+        """Whether a thread has a processor, or waits for one or for the disk."""
+        for _, process in self.processes():
+            with contextlib.suppress(OSError):
+                if any(stat.read_text().rpartition(") ")[2][0] in "RD" for stat in process.glob("task/*/stat")):
+                    return True
+        return False
 
     def private_bytes(self) -> collections.Counter[str]:
         """Memory without a file behind it, by daemon. A page that several processes share counts once."""
@@ -208,6 +232,18 @@ class Roost(Server):
         self.settle()
         self.roost("compact", "-C", self.host.etc / "backend-backenda1.conf")
 
+    def index_bytes(self) -> int:
+        return int(self.status("backend-backenda1")["search_octets"])
+
+    def drop_index(self) -> None:
+        """Leaves the daemons stopped. Their next start builds the search index again."""
+        config = self.host.etc / "backend-backenda1.conf"
+        self.halt()
+        config.write_text(config.read_text() + "search_index: no\n")
+        self.resume()
+        self.halt()
+        edit(config, "search_index: no\n", "")
+
 
 class LoopbackRoost(Roost):
     """The same on a host whose name resolves to loopback, where the daemons use no TLS with each other. It does not need root."""
@@ -216,23 +252,37 @@ class LoopbackRoost(Roost):
 
 class Peer(Server):
     peer: Any
+    index_files: str  # a pattern below the directory
+    indexer_seconds = 0.0  # of the programs that index() has run since the start
 
     def create(self) -> None:
         self.peer.start()
 
     def resume(self) -> None:
+        self.indexer_seconds = 0.0
         self.peer.resume()
 
     def halt(self) -> None:
         self.peer.halt()
 
     def index(self, user: str) -> None:
+        before = children_seconds()
         self.peer.index(user)
+        self.indexer_seconds += children_seconds() - before
+
+    def compact_index(self, user: str) -> None:
+        self.peer.compact_index(user)
+
+    def index_bytes(self) -> int:
+        return allocated_bytes(*self.directory.glob(self.index_files))
+
+    def processor_seconds(self) -> float:
+        return super().processor_seconds() + self.indexer_seconds
 
 
 class Dovecot(Peer):
     """mdbox reads and writes faster than sdbox. OPTIONS are those of dovecot.Dovecot."""
-    name = "Dovecot"
+    name, index_files = "Dovecot", "**/fts-flatcurve"
 
     def __init__(self, directory: pathlib.Path, users: list[str], **options: Any) -> None:
         super().__init__(directory, users)
@@ -244,14 +294,14 @@ class Dovecot(Peer):
 
 
 class Cyrus(Peer):
-    name = "Cyrus"
+    name, index_files = "Cyrus", "cyrus/search"
 
-    def __init__(self, directory: pathlib.Path, users: list[str], searches: bool) -> None:
+    def __init__(self, directory: pathlib.Path, users: list[str], searches: bool, spare: int = 16) -> None:
         super().__init__(directory, users)
         certificate, key = make_certificate(directory)
         run("chown", "mail", key)
         self.peer = cyrus.Cyrus(str(directory / "cyrus"), users, free_port(), self.lmtp, hashes=True, searches=searches)
-        self.peer.more_services = f' imaps cmd="imapd -C {self.peer.dir}/imapd.conf -s -U {cyrus.REUSES}" listen="127.0.0.1:{self.imaps}" prefork=16\n'
+        self.peer.more_services = f' imaps cmd="imapd -C {self.peer.dir}/imapd.conf -s -U {cyrus.REUSES}" listen="127.0.0.1:{self.imaps}" prefork={spare}\n'
         # No client resumes a session, so a database of them would only cost time.
         self.peer.more_settings = f"tls_server_cert: {certificate}\ntls_server_key: {key}\ntls_session_timeout: 0\ntls_eccurve: X25519:prime256v1\n"
 

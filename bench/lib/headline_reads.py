@@ -24,6 +24,7 @@ from site_servers import Server
 PAGE = 50  # of Roundcube's list
 PART_BYTES, PIECES = 10_000_000, 7
 WARM_UP_MESSAGES = 250  # Roost uses its index from 200 on
+EMPTY_FOLDER = "Empty"
 TAG = b"n7Qz "  # no line of a message begins with it
 CLIENTS = {"list-thunderbird": "Thunderbird", "list-k9": "K-9", "list-roundcube": "Roundcube"}
 SEARCHES = {  # the key, the word in generated mail, and the option with the word in real mail
@@ -73,17 +74,16 @@ def make_read(run: Run, box: Mailbox, kind: str) -> Read:
         "fetch-list": ("FETCH of envelopes and structures", [f"FETCH 1:* {OVERVIEW}"]),
         "fetch-bodies": ("FETCH of all bodies", ["FETCH 1:* (BODY.PEEK[])"]),
         "sort": ("SORT by date", ["SORT (REVERSE DATE) UTF-8 ALL"]),
-        "part": ("FETCH of a 10 MB part at once", ["FETCH 1 (BINARY.PEEK[2])"]),
-        "pieces": ("FETCH of a 10 MB part in seven pieces", [f"FETCH 1 (BINARY.PEEK[2]<{n * piece}.{piece}>)" for n in range(PIECES)])}[kind]
+        "part": ("FETCH of a complete 10 MB part", ["FETCH 1 (BINARY.PEEK[2])"]),
+        "pieces": ("FETCH of 10 MB in seven pieces", [f"FETCH 1 (BINARY.PEEK[2]<{n * piece}.{piece}>)" for n in range(PIECES)])}[kind]
     return Read(box, kind, label, commands, count)
 
 
 def reads_of(run: Run, box: Mailbox) -> list[Read]:
     if box.kind == "large":
-        kinds = ["part", "pieces"] if run.wants("pieces") else []
-    else:
-        kinds = [kind for kind in ([*CLIENTS, *SEARCHES] if box.kind == "tenfold" else FOLDER_KINDS) if run.wants(kind)]
-    return [make_read(run, box, kind) for kind in kinds]
+        return [make_read(run, box, "part"), make_read(run, box, "pieces")]
+    kinds = [*CLIENTS, *SEARCHES] if box.kind == "tenfold" else FOLDER_KINDS
+    return [make_read(run, box, kind) for kind in kinds if run.wants(kind)]
 
 
 def ask(c: imaplib.IMAP4, commands: list[str]) -> bytes:
@@ -146,8 +146,11 @@ def check(read: Read, server: Server, answer: bytes) -> None:
 
 
 def agree(one: list[int], other: list[int]) -> bool:
-    """The same messages. One in 100 may have another successor, because the servers repair invalid dates differently."""
-    return sorted(one) == sorted(other) and len(set(zip(one, one[1:])) - set(zip(other, other[1:]))) <= len(one) // 100
+    """One message in 100 may differ, because the peers miss parts of words. As many may have another successor, because the servers
+    repair invalid dates differently."""
+    allowed, common = len(one) // 100, set(one) & set(other)
+    pairs = [set(itertools.pairwise(n for n in numbers if n in common)) for numbers in (one, other)]
+    return len(set(one) ^ set(other)) <= allowed and len(pairs[0] - pairs[1]) <= allowed
 
 
 def compare(run: Run, read: Read) -> None:
@@ -160,6 +163,12 @@ def compare(run: Run, read: Read) -> None:
             read.items = len(numbers)
 
 
+def create_empty_folders(server: Server, boxes: list[Mailbox]) -> None:
+    for box in boxes:
+        with server.connect(box.user) as c:
+            ok(c.create(EMPTY_FOLDER))
+
+
 def visit(server: Server, read: Read) -> bytes:
     with server.connect(read.box.user) as c:
         ok(c.select())
@@ -168,7 +177,9 @@ def visit(server: Server, read: Read) -> bytes:
 
 def time_read(run: Run, server: Server, read: Read) -> Figures:
     with server.connect(read.box.user) as c:
+        ok(c.select(EMPTY_FOLDER))  # completes the login, part of which a server may put off until the first command
         wait_for_rest(server)
+        idle_ms = Meter(server).ms_at_rest()  # what the timers add to a figure
         before_ms, meter = 1000 * server.processor_seconds(), Meter(server)
         ask(c, ["SELECT INBOX"])
         select_ms, began = meter.ms_at_rest(0), time.monotonic()
@@ -181,7 +192,7 @@ def time_read(run: Run, server: Server, read: Read) -> Figures:
             began = time.monotonic()
             ask(c, read.commands)
             times.append(time.monotonic() - began)
-        return {"before_ms": before_ms, "select_ms": select_ms, "first_ms": first_ms, "first_elapsed_ms": 1000 * elapsed, "done": len(times),
+        return {"before_ms": before_ms, "idle_ms": idle_ms, "select_ms": select_ms, "first_ms": first_ms, "first_elapsed_ms": 1000 * elapsed, "done": len(times),
                 "server_processor_ms": meter.ms_at_rest(1) / len(times), "p50_ms": 1000 * statistics.median(times)}
 
 
@@ -214,7 +225,7 @@ def add_rows(run: Run, reads: list[Read]) -> None:
         if read.kind == "pieces":
             once = by_kind["large", "part"].medians("first_ms")
             shares = {name: ms / once[name] for name, ms in first.items() if name in once}
-            add_row(run, read, "the first seven pieces, as a multiple of the part at once", shares, is_detail=True, is_relative=True)
+            add_row(run, read, "the first seven pieces, as a multiple of the complete part", shares, is_detail=True, is_relative=True)
         if read.box.kind == "tenfold":
             small = by_kind["generated", read.kind]
             each = {name: ms / max(1, small.items) for name, ms in small.medians("first_ms").items()}
@@ -226,6 +237,7 @@ def measure(run: Run, boxes: list[Mailbox], warm_up: Mailbox) -> None:
     """Each read is done once beforehand, so that Dovecot has cached its fields."""
     of_boxes = [reads_of(run, box) for box in boxes]
     reads = [read for of_box in of_boxes for read in of_box]
+    run.prepare("folders", 60, lambda server: create_empty_folders(server, boxes))
     for read in reads:
         for server in run.working():
             with run.attempt(server.name, 120, read.failures):

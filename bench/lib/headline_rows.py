@@ -21,10 +21,9 @@ USER = cold_mail.user_name(0)
 IMAP_CONNECTIONS, LMTP_CONNECTIONS = 16, 20  # the second is Postfix's default for one destination
 LOGIN_PROCESSES = 2  # a handshake costs the client as much as the server, so one process would be the limit
 MESSAGES_AT_LOGIN = 5
-POLLING_USERS, SESSIONS_A_SECOND = 20, 25  # the second gives the sessions in a turn
-DAY = {"day: processor seconds": "a day's work without idle time and backups: processor time, s", "day: MB written": "that day: MB written",
+POLLING_USERS, SESSIONS_A_SECOND = 20, 25  # a turn has that many sessions for each of its --seconds
+DAY = {"day: processor seconds": "a day without idle time and backups: processor time, s", "day: MB written": "that day: MB written",
        "day: private MB": "that day: private memory, MB", "idle hour: processor seconds": "an idle hour: processor time, s"}
-GENERATED_ROWS = "store", "disk-generated", "index", "move"
 IDLE_S = 60  # the period of most timers
 
 
@@ -103,7 +102,7 @@ def rates(run: Run) -> None:
                 time_writes(run, run.add("APPENDs a second", True), "append", users[:IMAP_CONNECTIONS], IMAP_CONNECTIONS)
         if {"deliveries", "deliveries-pair"} & set(run.a.only):
             with run.without(LoopbackRoost):
-                time_writes(run, run.add("deliveries a second, until acknowledged", True), "lmtp", users, LMTP_CONNECTIONS)
+                time_writes(run, run.add("deliveries acknowledged a second", True), "lmtp", users, LMTP_CONNECTIONS)
                 run.split_off(Pair.name, "the same to a synchronous pair of Roost")
 
 
@@ -111,34 +110,37 @@ def time_command(run: Run, row: Row, command: str) -> None:
     run.take_turns(row, lambda server, seconds: run.load(server, "noop", logins_of(server, [USER]), "--command", command, "--seconds", seconds / 4))
 
 
-def mailboxes(run: Run) -> None:
-    """Each mailbox has a user of its own. The generated mail comes first, so that the disk and the index have nothing else."""
-    a, users = run.a, user_names(5)
-    reads_folders = run.wants(*headline_reads.FOLDER_KINDS)
-    boxes = []
-    with run.group(users, searches=True, reuses_one=True, compresses=True):
-        if run.wants(*GENERATED_ROWS) or (reads_folders and "generated" in a.corpus):
-            generated = Mailbox("generated", 0, generated_mail.messages(a.generated))
-            costs = headline_storing.store(run, generated.mail, "generated", run.wants("store", "move"), run.wants("disk-generated"))
+def storing(run: Run) -> None:
+    """The attachments come last, so that the disk and the index have only the generated mail."""
+    with run.group(user_names(2), searches=True, compresses=True):
+        if run.wants("store", "disk-generated", "index", "move"):
+            mail = Mailbox("generated", 0, generated_mail.messages(run.a.generated)).mail
+            costs = headline_storing.store(run, mail, "generated", run.wants("store", "move"), run.wants("disk-generated"))
             if run.wants("index"):
-                headline_storing.index_rows(run, generated.mail)
-            if reads_folders and "generated" in a.corpus:
-                boxes.append(generated)
-        if run.wants("attachments", "pieces"):
-            large = Mailbox("large", 1, generated_mail.with_attachments(a.attachments, headline_reads.PART_BYTES))
-            headline_storing.store(run, large.mail, "large", run.wants("attachments"))
-            boxes.append(large)
-        others = []
-        if reads_folders and "real" in a.corpus:
-            others.append(Mailbox("real", 2, [d.original for d in cold_mail.plan(run.corpus, "real", 1, a.messages)]))
-        if reads_folders and a.tenfold:
-            others.append(Mailbox("tenfold", 3, generated_mail.messages(10 * a.generated, seed=3)))
-        if run.wants(*headline_reads.KINDS):
-            warm_up = headline_reads.warm_up_mailbox(4)
-            headline_storing.store(run, [d for box in (*others, warm_up) for d in box.mail], "other")
-            headline_reads.measure(run, boxes + others, warm_up)
-        if run.wants("move"):
-            headline_storing.move_row(run, generated.mail, costs)
+                headline_storing.index_rows(run, mail)
+            if run.wants("move"):
+                headline_storing.move_row(run, mail, costs)
+        if run.wants("attachments"):
+            mail = Mailbox("large", 1, generated_mail.with_attachments(run.a.attachments, headline_reads.PART_BYTES)).mail
+            headline_storing.store(run, mail, "large", shows_cost=True)
+
+
+def reads(run: Run) -> None:
+    """Dovecot reads fastest without compression, so this group cannot use the servers of storing()."""
+    a, boxes = run.a, []
+    corpora = a.corpus if run.wants(*headline_reads.FOLDER_KINDS) else []
+    if "generated" in corpora:
+        boxes.append(Mailbox("generated", 0, generated_mail.messages(a.generated)))
+    if "generated" in corpora and a.tenfold:
+        boxes.append(Mailbox("tenfold", 1, generated_mail.messages(10 * a.generated, seed=3)))
+    if "real" in corpora:
+        boxes.append(Mailbox("real", 2, [d.original for d in cold_mail.plan(run.corpus, "real", 1, a.messages)]))
+    if run.wants("pieces"):
+        boxes.append(Mailbox("large", 3, generated_mail.with_attachments(1, headline_reads.PART_BYTES)))
+    warm_up = headline_reads.warm_up_mailbox(4)
+    with run.group(user_names(5), searches=True, reuses_one=True):
+        headline_storing.store(run, [d for box in (*boxes, warm_up) for d in box.mail], "all")
+        headline_reads.measure(run, boxes, warm_up)
 
 
 def select(run: Run) -> None:
@@ -183,6 +185,6 @@ def failover(run: Run) -> None:
 
 GROUPS: dict[Callable[[Run], None], list[str]] = {  # with the names for --only
     rates: ["logins", "logins-loopback", "login", "poll", "deliveries", "deliveries-pair", "append"],
-    mailboxes: [*GENERATED_ROWS, "attachments", *headline_reads.KINDS], select: ["select", "select-backend"],
-    day: ["day"], disk: ["disk"], failover: ["failover"]}
+    disk: ["disk"], storing: ["store", "disk-generated", "index", "move", "attachments"], reads: headline_reads.KINDS,
+    select: ["select", "select-backend"], day: ["day"], failover: ["failover"]}
 EXTRA_ROWS = "logins-loopback", "select-backend"  # only on request

@@ -5,13 +5,14 @@ import cold_mail
 from day_clients import ok
 from headline_meter import STEP_S, Meter
 from headline_run import Failure, Run
+from roost import wait_for
 from site_servers import Peer, Roost, Server, allocated_bytes
 
 SENDERS = 8  # each user has only one
 LATER_S = 70  # within this time after a burst, Roost packs its mail
 MOVE_REST_S = 2  # Roost writes summaries after a pause of 1 s
-COST_LABELS = {"real": "a delivery with indexing and packing: real mail, ms", "generated": "a delivery with indexing and packing: generated mail, ms",
-               "large": "the same with an attachment of 10 MB, ms"}
+COST_LABELS = {"real": "real mail: a delivery, indexed and packed, ms", "generated": "generated mail: a delivery, indexed and packed, ms",
+               "large": "a 10 MB attachment, indexed and packed, ms"}
 
 
 def users_of(mail: list[cold_mail.Delivery]) -> list[str]:
@@ -35,35 +36,41 @@ def store(run: Run, mail: list[cold_mail.Delivery], kind: str, shows_cost: bool 
     """Delivers, indexes and compacts MAIL, and returns each server's processor ms. The peers index it in one batch, which is cheapest.
     Roost's time includes `roost compact`, which packs what is left. The peers' omits the compaction of their index."""
     size, users = size_of(mail), users_of(mail)
-    deadline = 120 + size / 500_000
-    costs = dict.fromkeys((server.name for server in run.servers), 0.0)
+    deadline = 120 + size / 500_000 + len(mail) / 100
+    meters: dict[str, Meter] = {}
     delivered: dict[str, float] = {}
+    before: dict[str, float] = {}
+    costs: dict[str, float] = {}
 
     def fill(server: Server) -> None:
-        meter = Meter(server)
+        meters[server.name] = Meter(server)
         cold_mail.deliver(server.lmtp, mail, SENDERS)
         delivered[server.name] = time.monotonic()
         for user in users:
             server.index(user)
-        server.settle()
-        if shows_space and isinstance(server, Roost):
+
+    def measure_space(server: Server) -> None:
+        if isinstance(server, Roost):
             time.sleep(max(0, delivered[server.name] + LATER_S - time.monotonic()))
             server.settle()
-        if shows_space:
-            before[server.name] = allocated_bytes(server.directory) / size
+        before[server.name] = allocated_bytes(server.directory) / size
+
+    def compact(server: Server) -> None:
         server.tidy()
-        costs[server.name] = meter.ms_at_rest()
+        costs[server.name] = meters[server.name].ms_at_rest()
         for user in users:
             server.compact_index(user)
         check_count(server, mail)
-    before: dict[str, float] = {}
     run.prepare(f"storing {kind} mail", deadline, fill)
+    if shows_space:
+        run.prepare("disk space", deadline, measure_space)
+    run.prepare("compaction", deadline, compact)
     if shows_cost:
         run.add(COST_LABELS[kind]).values = {server.name: costs[server.name] / len(mail) for server in run.working()}
     if shows_space:
-        run.add(f"disk space for a byte of {kind} mail, with {size / 1e6:,.0f} MB and an index").values = before
+        run.add(f"{kind} mail: disk space for a byte, with {size / 1e6:,.0f} MB").values = before
         after = {server.name: allocated_bytes(server.directory) / size for server in run.working()}
-        run.add(f"the same {kind} mail after compaction", values=after, is_detail=kind != "real")
+        run.add(f"{kind} mail: disk space after compaction", values=after, is_detail=kind != "real")
     return costs
 
 
@@ -73,6 +80,7 @@ def index_rows(run: Run, mail: list[cold_mail.Delivery]) -> None:
 
     def start_seconds(server: Roost) -> float:
         server.resume()
+        wait_for(lambda: server.status("backend-backenda1")["search_texts"] >= len(mail), "the index has all mail", 3600, pause=0.5)
         server.settle()
         return server.processor_seconds()
 
@@ -86,16 +94,15 @@ def index_rows(run: Run, mail: list[cold_mail.Delivery]) -> None:
         normal = start_seconds(server)
         server.drop_index()
         seconds[server.name] = start_seconds(server) - normal
-        server.tidy()
     run.prepare("index", 120 + size_of(mail) / 1e6, measure)
-    run.add("the index of the generated mail: MB", values=sizes, is_detail=True)
-    run.add("the same: processor time to build it, s", values=seconds, is_detail=True)
+    run.add("generated mail: size of the index, MB", values=sizes, is_detail=True)
+    run.add("generated mail: processor time to build the index, s", values=seconds, is_detail=True)
 
 
 def move_row(run: Run, mail: list[cold_mail.Delivery], costs: dict[str, float]) -> None:
     """COSTS are those of storing MAIL. The peers are left out, because they would index all of it again."""
     with run.without(Peer):
-        row = run.add("MOVE of the generated mail with its later work, as a share of storing it", is_detail=True, is_relative=True)
+        row = run.add("generated mail: MOVE with its later work, as a share of storing it", is_detail=True, is_relative=True)
         for server in run.working():
             with run.attempt(server.name, 120, row.failures), server.connect(users_of(mail)[0]) as c:
                 ok(c.create("Moved"))

@@ -89,7 +89,7 @@ class Server(abc.ABC):
         def is_quiet() -> bool:
             before = self.processor_seconds()
             time.sleep(0.2)
-            return self.processor_seconds() - before < 0.02
+            return self.processor_seconds() - before < 0.02 and not self.is_running()
         wait_for(is_quiet, f"{self.name} is idle", 600)
 
     def index(self, user: str) -> None:

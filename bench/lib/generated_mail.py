@@ -196,7 +196,8 @@ class Generator:
         """Half of these messages reply to a recent one, and quote it without its planted words."""
         r, sender = self.random, self.pick(self.people)
         text = "\n\n".join(self.paragraphs(r.randrange(1, 7), planted))
-        subject, ids, earlier = self.phrase(r.randrange(2, 8)), [], ""
+        subject, earlier = self.phrase(r.randrange(2, 8)), ""
+        ids: list[str] = []
         more = "".join(f"Cc: {other.name} <{other.address}>\n" for other in r.sample(self.people, r.randrange(2)))
         if self.conversations and r.random() < 0.5:
             subject, ids, earlier = r.choice(self.conversations[-20:])

@@ -10,7 +10,7 @@ import itertools
 import re
 import statistics
 import time
-from typing import Iterator
+from typing import Any, Iterator
 
 import cold_mail
 import generated_mail
@@ -19,11 +19,12 @@ from client_lists import LISTS
 from day_clients import OVERVIEW, ok
 from headline_meter import Meter, wait_for_rest
 from headline_run import Failure, Figures, Run
-from site_servers import Server
+from site_servers import Roost, Server
 
 PAGE = 50  # of Roundcube's list
 PART_BYTES, PIECES = 10_000_000, 7
 WARM_UP_MESSAGES = 250  # Roost uses its index from 200 on
+START_S = 3  # for so long after a start, the timers of Roost are more frequent
 EMPTY_FOLDER = "Empty"
 TAG = b"n7Qz "  # no line of a message begins with it
 CLIENTS = {"list-thunderbird": "Thunderbird", "list-k9": "K-9", "list-roundcube": "Roundcube"}
@@ -187,7 +188,8 @@ def time_read(run: Run, server: Server, read: Read) -> Figures:
         elapsed = time.monotonic() - began
         first_ms = meter.ms_at_rest()
         check(read, server, answer)
-        meter, times = Meter(server), []
+        meter = Meter(server)
+        times: list[float] = []
         while sum(times) < run.a.seconds / 20:
             began = time.monotonic()
             ask(c, read.commands)
@@ -196,21 +198,26 @@ def time_read(run: Run, server: Server, read: Read) -> Figures:
                 "server_processor_ms": meter.ms_at_rest(1) / len(times), "p50_ms": 1000 * statistics.median(times)}
 
 
-def take_turn(run: Run, server: Server, reads: list[Read], warm_up: Mailbox) -> None:
+def take_turns(run: Run, reads: list[Read], warm_up: Mailbox) -> None:
     """READS share a restart, because each has another mailbox."""
-    with run.attempt(server.name, 60, run.failures):
-        server.halt()
-        server.resume()
-        server.settle()
-        for kind in {read.kind for read in reads}:
-            visit(server, make_read(run, warm_up, kind))
+    started = {}
+    for server in run.working():
+        with run.attempt(server.name, 90, run.failures):
+            server.halt()
+            server.resume()
+            started[server.name] = time.monotonic()
+            for kind in {read.kind for read in reads}:
+                visit(server, make_read(run, warm_up, kind))
+            server.settle()
     for read in reads:
-        if server in run.working(read.failures):
+        for server in run.working(read.failures):
+            if isinstance(server, Roost):
+                time.sleep(max(0, started[server.name] + START_S - time.monotonic()))
             with run.attempt(server.name, 120, read.failures):
                 read.turns.setdefault(server.name, []).append(time_read(run, server, read))
 
 
-def add_row(run: Run, read: Read, label: str, values: dict[str, float], **more: object) -> None:
+def add_row(run: Run, read: Read, label: str, values: dict[str, float], **more: Any) -> None:
     run.add(label, values=values, **more).failures.update(read.failures)
 
 
@@ -247,7 +254,6 @@ def measure(run: Run, boxes: list[Mailbox], warm_up: Mailbox) -> None:
     for together in restarts:
         run.report("first reads: " + ", ".join(f"{read.kind} ({read.box.kind})" for read in together))
         for _ in range(run.a.rounds):
-            for server in run.working():
-                take_turn(run, server, together, warm_up)
+            take_turns(run, together, warm_up)
     add_rows(run, reads)
     add_row(run, reads[0], "the restart, the other user and the login before the first of these reads, ms", reads[0].medians("before_ms"), is_detail=True, is_relative=True)

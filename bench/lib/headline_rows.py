@@ -117,7 +117,7 @@ def storing(run: Run) -> None:
             mail = Mailbox("generated", 0, generated_mail.messages(run.a.generated)).mail
             costs = headline_storing.store(run, mail, "generated", run.wants("store", "move"), run.wants("disk-generated"))
             if run.wants("index"):
-                headline_storing.index_rows(run, mail)
+                headline_storing.index_rows(run, mail, costs)
             if run.wants("move"):
                 headline_storing.move_row(run, mail, costs)
         if run.wants("attachments"):

@@ -4,9 +4,8 @@ import time
 import cold_mail
 from day_clients import ok
 from headline_meter import STEP_S, Meter
-from headline_run import Failure, Run
-from roost import wait_for
-from site_servers import Peer, Roost, Server, allocated_bytes
+from headline_run import Failure, Figures, Run
+from site_servers import Cyrus, Dovecot, Peer, Roost, Server, allocated_bytes
 
 SENDERS = 8  # each user has only one
 LATER_S = 70  # within this time after a burst, Roost packs its mail
@@ -32,7 +31,7 @@ def check_count(server: Server, mail: list[cold_mail.Delivery], folder: str = "I
         raise Failure(f"{count} of {len(mail)} messages are in {folder}")
 
 
-def store(run: Run, mail: list[cold_mail.Delivery], kind: str, shows_cost: bool = False, shows_space: bool = False) -> dict[str, float]:
+def store(run: Run, mail: list[cold_mail.Delivery], kind: str, shows_cost: bool = False, shows_space: bool = False) -> dict[str, Figures]:
     """Delivers, indexes and compacts MAIL, and returns each server's processor ms. The peers index it in one batch, which is cheapest.
     Roost's time includes `roost compact`, which packs what is left. The peers' omits the compaction of their index."""
     size, users = size_of(mail), users_of(mail)
@@ -40,14 +39,13 @@ def store(run: Run, mail: list[cold_mail.Delivery], kind: str, shows_cost: bool 
     meters: dict[str, Meter] = {}
     delivered: dict[str, float] = {}
     before: dict[str, float] = {}
-    costs: dict[str, float] = {}
+    costs: dict[str, Figures] = {}
 
     def fill(server: Server) -> None:
         meters[server.name] = Meter(server)
         cold_mail.deliver(server.lmtp, mail, SENDERS)
         delivered[server.name] = time.monotonic()
-        for user in users:
-            server.index(user)
+        costs[server.name] = {"done": len(mail), "peer_indexing_ms": 1000 * server.index(users)}
 
     def measure_space(server: Server) -> None:
         if isinstance(server, Roost):
@@ -57,7 +55,8 @@ def store(run: Run, mail: list[cold_mail.Delivery], kind: str, shows_cost: bool 
 
     def compact(server: Server) -> None:
         server.tidy()
-        costs[server.name] = meters[server.name].ms_at_rest()
+        cost = costs[server.name]
+        cost["total_ms"] = meters[server.name].ms_at_rest() + cost["peer_indexing_ms"]
         for user in users:
             server.compact_index(user)
         check_count(server, mail)
@@ -66,7 +65,8 @@ def store(run: Run, mail: list[cold_mail.Delivery], kind: str, shows_cost: bool 
         run.prepare("disk space", deadline, measure_space)
     run.prepare("compaction", deadline, compact)
     if shows_cost:
-        run.add(COST_LABELS[kind]).values = {server.name: costs[server.name] / len(mail) for server in run.working()}
+        values = {server.name: costs[server.name]["total_ms"] / len(mail) for server in run.working()}
+        run.add(COST_LABELS[kind], values=values, rounds={name: [cost] for name, cost in costs.items()})
     if shows_space:
         run.add(f"{kind} mail: disk space for a byte, with {size / 1e6:,.0f} MB").values = before
         after = {server.name: allocated_bytes(server.directory) / size for server in run.working()}
@@ -74,34 +74,28 @@ def store(run: Run, mail: list[cold_mail.Delivery], kind: str, shows_cost: bool 
     return costs
 
 
-def index_rows(run: Run, mail: list[cold_mail.Delivery]) -> None:
-    """The servers have only MAIL. Roost indexes while it stores, so its time is that of a start without an index, less that of a normal start."""
+def index_rows(run: Run, mail: list[cold_mail.Delivery], costs: dict[str, Figures]) -> None:
+    """The servers have only MAIL. Roost indexes while it stores, so its time is that of building the index again."""
     sizes, seconds = {}, {}
-
-    def start_seconds(server: Roost) -> float:
-        server.resume()
-        wait_for(lambda: server.status("backend-backenda1")["search_texts"] >= len(mail), "the index has all mail", 3600, pause=0.5)
-        server.settle()
-        return server.processor_seconds()
 
     def measure(server: Server) -> None:
         assert isinstance(server, (Roost, Peer))
         sizes[server.name] = server.index_bytes() / 1e6
-        if isinstance(server, Peer):
-            seconds[server.name] = server.indexer_seconds
-            return
-        server.halt()
-        normal = start_seconds(server)
-        server.drop_index()
-        seconds[server.name] = start_seconds(server) - normal
+        if isinstance(server, Roost):
+            meter = Meter(server)
+            server.rebuild_index()
+            seconds[server.name] = meter.ms_at_rest() / 1000
+            server.tidy()
+        else:
+            seconds[server.name] = costs[server.name]["peer_indexing_ms"] / 1000
     run.prepare("index", 120 + size_of(mail) / 1e6, measure)
     run.add("generated mail: size of the index, MB", values=sizes, is_detail=True)
     run.add("generated mail: processor time to build the index, s", values=seconds, is_detail=True)
 
 
-def move_row(run: Run, mail: list[cold_mail.Delivery], costs: dict[str, float]) -> None:
+def move_row(run: Run, mail: list[cold_mail.Delivery], costs: dict[str, Figures]) -> None:
     """COSTS are those of storing MAIL. The peers are left out, because they would index all of it again."""
-    with run.without(Peer):
+    with run.without(Dovecot, Cyrus):
         row = run.add("generated mail: MOVE with its later work, as a share of storing it", is_detail=True, is_relative=True)
         for server in run.working():
             with run.attempt(server.name, 120, row.failures), server.connect(users_of(mail)[0]) as c:
@@ -113,5 +107,5 @@ def move_row(run: Run, mail: list[cold_mail.Delivery], costs: dict[str, float]) 
                 server.settle()
                 ms = meter.ms_at_rest(round(MOVE_REST_S / STEP_S))
                 check_count(server, mail, "Moved")
-                row.rounds[server.name] = [{"server_processor_ms": ms, "storing_ms": costs[server.name]}]
-                row.values[server.name] = ms / costs[server.name]
+                row.rounds[server.name] = [{"total_ms": ms}]
+                row.values[server.name] = ms / costs[server.name]["total_ms"]

@@ -5,6 +5,7 @@ import collections
 import contextlib
 import imaplib
 import json
+import multiprocessing.pool
 import os
 import pathlib
 import re
@@ -19,11 +20,12 @@ import cyrus
 import dovecot
 import installed
 from cold_disk import run
-from hosts import Host, edit, new_site
+from hosts import Host, new_site
 from peer_logins import PASSWORD
 from roost import free_port, http, wait_for
 
 DOMAIN = "example.org"
+INDEXERS = 2  # users whose mail a peer indexes concurrently
 TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
 TLS.set_ecdh_curve("prime256v1")  # this module cannot choose X25519, and the host's default may be the slow P-384
@@ -92,8 +94,9 @@ class Server(abc.ABC):
             return self.processor_seconds() - before < 0.02 and not self.is_running()
         wait_for(is_quiet, f"{self.name} is idle", 600)
 
-    def index(self, user: str) -> None:
-        """Completes the full-text index of the user's INBOX."""
+    def index(self, users: list[str]) -> float:
+        """Completes a peer's full-text index of each user's INBOX, and returns the processor seconds. Roost indexes automatically."""
+        return 0.0
 
     def compact_index(self, user: str) -> None:
         """Makes a peer's index as small and fast as it can be. For Roost, tidy() does that."""
@@ -235,14 +238,11 @@ class Roost(Server):
     def index_bytes(self) -> int:
         return int(self.status("backend-backenda1")["search_octets"])
 
-    def drop_index(self) -> None:
-        """Leaves the daemons stopped. Their next start builds the search index again."""
-        config = self.host.etc / "backend-backenda1.conf"
-        self.halt()
-        config.write_text(config.read_text() + "search_index: no\n")
-        self.resume()
-        self.halt()
-        edit(config, "search_index: no\n", "")
+    def rebuild_index(self) -> None:
+        rebuilds = len(self.host.lines("backend-backenda1", "search.index.anew"))
+        self.roost("reindex", "-C", self.host.etc / "backend-backenda1.conf")
+        wait_for(lambda: len(self.host.lines("backend-backenda1", "search.index.anew")) > rebuilds, "Roost rebuilds its index", 600)
+        wait_for(lambda: self.status("backend-backenda1")["search_index"] == "current", "Roost has rebuilt its index", 3600, pause=0.2)
 
 
 class LoopbackRoost(Roost):
@@ -253,31 +253,27 @@ class LoopbackRoost(Roost):
 class Peer(Server):
     peer: Any
     index_files: str  # a pattern below the directory
-    indexer_seconds = 0.0  # of the programs that index() has run since the start
 
     def create(self) -> None:
         self.peer.start()
 
     def resume(self) -> None:
-        self.indexer_seconds = 0.0
         self.peer.resume()
 
     def halt(self) -> None:
         self.peer.halt()
 
-    def index(self, user: str) -> None:
+    def index(self, users: list[str]) -> float:
         before = children_seconds()
-        self.peer.index(user)
-        self.indexer_seconds += children_seconds() - before
+        with multiprocessing.pool.ThreadPool(INDEXERS) as pool:
+            pool.map(self.peer.index, users, 1)
+        return children_seconds() - before
 
     def compact_index(self, user: str) -> None:
         self.peer.compact_index(user)
 
     def index_bytes(self) -> int:
         return allocated_bytes(*self.directory.glob(self.index_files))
-
-    def processor_seconds(self) -> float:
-        return super().processor_seconds() + self.indexer_seconds
 
 
 class Dovecot(Peer):

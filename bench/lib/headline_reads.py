@@ -33,7 +33,7 @@ SEARCHES = {  # the key, the word in generated mail, and the option with the wor
     "search-body": ("BODY", generated_mail.RARE_WORD, "body_word"), "search-common": ("BODY", generated_mail.COMMON_WORD, "common_word")}
 FOLDER_KINDS = [*CLIENTS, "fetch-list", "fetch-bodies", *SEARCHES, "sort"]
 KINDS = [*FOLDER_KINDS, "pieces"]  # for --only
-MAIN_ROWS = {"generated": set(FOLDER_KINDS) - {"fetch-list"}, "real": {"list-thunderbird", "search-body"}, "large": {"pieces"}}
+MAIN_ROWS = {"generated": set(FOLDER_KINDS) - {"fetch-list", "sort"}, "real": {"list-thunderbird", "search-body"}, "large": {"pieces"}}
 
 
 class Mailbox:

@@ -22,7 +22,7 @@ TABLES_ABOUT_KEYS = {"text_quantities"}
 
 # The daemons share code that reads some keys only in another role, or without any effect.
 READ_IN_OTHER_ROLE = {
-    "M": "member servername partition- writers sync_* *_listen advertised_host loops frontend_config login_socket proxy_* trusted_proxies tls_public_dir "
+    "M": "member servername partition- writers sync_* *_listen advertised_host member_socket_dir loops frontend_config login_socket proxy_* trusted_proxies tls_public_dir "
          "drain_timeout_s max_connections_per_* *_max_sent_per_hour mail_programs_file spam_filter_socket queue_socket trace_* http_* "
          "backup_member backup_holders backup_interval_s backup_key_reminder backup_test_interval_s backup_directory_max_age_s archive_url erase_within expunge_delay "
          # It has only the accounts of programs, and opens no mailbox.

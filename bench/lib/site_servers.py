@@ -160,16 +160,16 @@ class Server(abc.ABC):
 
 class Roost(Server):
     """The daemons of a site on one host. Only the ports and paths in their files differ from those of an installation.
-    The host's name is not that of loopback, so the daemons use TLS with each other. This needs own_network()."""
+    The host's name is not that of loopback, so the daemons use TLS with each other, except at the member's sockets. This needs own_network()."""
     name, address = "Roost", "192.0.2.9"
     DAEMONS = "mupdate", "backend-backenda1", "login", "frontend"
-    # The daemons are each other's TLS clients. They get OpenSSL's own defaults, as on Debian, because a host that prefers P-384 triples a login's cost.
-    environment = {**installed.environment(), "OPENSSL_CONF": os.devnull, **os.environ}
+    environment = {**installed.environment(), **os.environ}
 
     def __init__(self, directory: pathlib.Path, users: list[str], executable: str) -> None:
         super().__init__(directory, users)
         tempfile.tempdir = str(directory)
         self.host = self.install(executable)
+        self.add_member_sockets()
         self.imaps, self.lmtp = (int(self.setting("frontend", key).split(":")[1]) for key in ("imaps_listen", "lmtp_listen"))
 
     def install(self, executable: str) -> Host:
@@ -177,6 +177,16 @@ class Roost(Server):
             assert not run("ip", "route", "show"), "this needs own_network()"
             run("ip", "address", "replace", self.address, "dev", "lo")
         return new_site(self.directory / "setup", program=executable, address=self.address)
+
+    def add_member_sockets(self) -> None:
+        """The package creates their directory in /run. Earlier releases do not know the key."""
+        if b"member_socket_dir" not in pathlib.Path(self.host.program).read_bytes():
+            return
+        sockets = self.host.root / "members"
+        sockets.mkdir(0o750)
+        for name in "backend-backenda1", "frontend":
+            with open(self.host.etc / f"{name}.conf", "a") as config:
+                config.write(f"member_socket_dir: {sockets}\n")
 
     def setting(self, daemon: str, key: str) -> str:
         return str(re.findall(rf"(?m)^{key}: (.*)", (self.host.etc / f"{daemon}.conf").read_text())[0])
@@ -205,6 +215,8 @@ class Roost(Server):
         """A frontend with login_socket has no passwords, so each login that succeeds has passed the login process."""
         if not os.path.exists(self.setting("frontend", "login_socket")):
             raise SystemExit("bench: Roost's login process does not listen")
+        if unused := self.host.lines("backend-backenda1", "net.member_socket.unused"):
+            raise SystemExit(f"bench: {unused[0]}")
         for name in self.DAEMONS:
             if "Seccomp:\t2" not in pathlib.Path(f"/proc/{self.daemons()[name]}/status").read_text() or self.host.lines(name, "sandbox.mechanism.missing"):
                 raise SystemExit(f"bench: Roost's {name} has no complete sandbox")

@@ -23,7 +23,7 @@ from site_servers import Roost, Server
 
 PAGE = 50  # of Roundcube's list
 PART_BYTES, PIECES = 10_000_000, 7
-WARM_UP_MESSAGES = 250  # Roost uses its index from 200 on
+WARM_UP_MESSAGES = 2000  # Roost searches the header fields of a smaller mailbox without its index
 START_S = 3  # for so long after a start, the timers of Roost are more frequent
 EMPTY_FOLDER = "Empty"
 TAG = b"n7Qz "  # no line of a message begins with it
@@ -45,7 +45,7 @@ class Mailbox:
 def warm_up_mailbox(user: int) -> Mailbox:
     """It has a hit for each search in generated mail, and shares no message with another mailbox."""
     messages = generated_mail.with_attachments(1, 100_000, seed=2) + generated_mail.messages(12, seed=2)
-    return Mailbox("warm-up", user, messages + samples.from_manual(1000)[:WARM_UP_MESSAGES])
+    return Mailbox("warm-up", user, messages + samples.from_manual(300)[:WARM_UP_MESSAGES])
 
 
 @dataclasses.dataclass

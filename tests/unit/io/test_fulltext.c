@@ -366,6 +366,30 @@ static void a_short_string_needs_no_message(void **state)
 	fulltext_close(&f);
 }
 
+/* Unfolding leaves tabs in a value, and an encoded word may have the byte that ends a term. */
+static void white_space_in_a_value_is_one_blank(void **state)
+{
+	static const char *const subjects[] = { "annual\treport", "annual   report", "annual\r\nreport",
+		                                "annual report" };
+	const struct fulltext_query q = { .string = BYTES_LIT("annual report"), .field = TERM_SUBJECT };
+	const uint32_t count = sizeof(subjects) / sizeof(subjects[0]);
+	struct fulltext *f = open_it();
+	struct fulltext_reader *r = open_reader();
+	struct fulltext_hits hits;
+
+	(void)state;
+	assert_true(fulltext_begin(f));
+	for (uint32_t uid = 1; uid <= count; uid++)
+		add(f, 1, uid, bytes_of(subjects[uid - 1]), BYTES_NONE);
+	end(f, true);
+	hits = find(r, (struct fulltext_range){ 1, 1, count }, q);
+	for (uint32_t uid = 1; uid <= count; uid++)
+		assert_true(is_certain(&hits, uid));
+	fulltext_hits_fini(&hits);
+	fulltext_reader_close(&r);
+	fulltext_close(&f);
+}
+
 /* A value and a list of words that exceed their limits. */
 static void text_beyond_the_limits_of_terms_is_found(void **state)
 {
@@ -835,6 +859,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(no_hit_is_missing_and_no_certain_one_is_wrong, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(a_short_string_needs_no_message, make_dir, remove_dir),
+		cmocka_unit_test_setup_teardown(white_space_in_a_value_is_one_blank, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(text_beyond_the_limits_of_terms_is_found, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(a_copy_is_located_until_it_is_pruned, make_dir, remove_dir),
 		cmocka_unit_test(strings_without_a_trigram_are_not_asked_for),

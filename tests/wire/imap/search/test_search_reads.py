@@ -90,3 +90,23 @@ def test_moved_and_copied_mail_is_not_read_again(filled):
     assert search(m, c, "SEARCH BODY number77end")[0] == "37"
     answer, reads = search(m, c, "SEARCH RETURN (COUNT) BODY rare")
     assert answer == "COUNT 8" and reads < 3
+
+
+def test_a_large_copy_keeps_the_words_of_each_message(filled):
+    """The indexer lists 500 messages at a time, so the second list continues within a block of the source."""
+    m, c = filled
+    texts = [b"Subject: small\r\n\r\nevery kind%dend own%dend\r\n" % (number % 7, number) for number in range(1, 1001)]
+    for command in "CREATE Source", "CREATE Copied", "SELECT Source":
+        ok(c.cmd(command))
+    c.send(b"a APPEND Source" + b"".join(b" {%d+}\r\n%s" % (len(text), text) for text in texts) + b"\r\n")
+    ok(c.until("a"))
+    wait_indexed(m, COUNT + 1000)
+    for command in "UID COPY 251:1000 Copied", "SELECT Copied":
+        ok(c.cmd(command))
+    wait_indexed(m, COUNT + 1750)
+    assert search(m, c, "SEARCH RETURN (ALL) BODY every")[0] == "ALL 1:750"
+    for kind in range(7):
+        expected = [str(number - 250) for number in range(251, 1001) if number % 7 == kind]
+        assert search(m, c, f"SEARCH BODY kind{kind}end")[0].split() == expected
+    for number in 251, 750, 751, 1000:
+        assert search(m, c, f"SEARCH BODY own{number}end")[0] == str(number - 250)

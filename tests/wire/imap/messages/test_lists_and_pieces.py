@@ -105,6 +105,13 @@ def test_other_fields_are_read_only_if_they_may_be_present(m, names, reads):
     assert list_messages(m, f"(BODY.PEEK[HEADER.FIELDS ({' '.join(names)})])") == (expected_fields(names), reads)
 
 
+def test_each_item_of_a_fetch_gets_its_own_fields(m):
+    lists = ["Subject"], ["Content-Type"], ["Received"], ["From"], ["Date", "To"], ["Received", "Lines"]
+    items = " ".join(f"BODY.PEEK[HEADER.FIELDS ({' '.join(names)})]" for names in lists)
+    expected = [fields for of_message in zip(*map(expected_fields, lists)) for fields in of_message]
+    assert list_messages(m, f"({items})")[0] == expected
+
+
 @pytest.mark.parametrize("item", ["BINARY.PEEK[1]", "BODY.PEEK[1]"])
 def test_a_piece_continues_where_the_last_one_ended(m, item):
     with examine(m, "Files") as c:

@@ -230,7 +230,7 @@ def test_copies_keep_their_index_and_a_rebuilt_one_waits_for_a_search(w, c):
     w.s3.requests.clear()
     built = master.text().count("search.index.current")
     run("reindex", "-C", master.config)
-    wait_for(lambda: status(master) and master.text().count("search.index.current") > built, "the index is rebuilt")
+    wait_for(lambda: status(master) and master.text().count("search.index.current") >= built + 2, "both partitions have a new index")
     assert not reads(w)
     assert uses_of_archive() > 500
     wait_for(lambda: uses_of_archive() < 10, "the copies are indexed", pause=0.3)

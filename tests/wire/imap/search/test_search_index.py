@@ -186,6 +186,26 @@ def test_the_index_changes_no_result(two, clients):
     assert metric(two[0].first, "roost_search_failures_total") == 0
 
 
+def test_the_index_changes_no_result_for_header_fields(two, clients):
+    """Only a mailbox of 2,000 messages is searched for these fields with the index."""
+    rng, found = random.Random(SEED + 3), 0
+    for c in clients[:2]:
+        for command in "CREATE Large", *7 * [f"COPY 1:{MESSAGES} Large"], "SELECT Large":
+            ok(c.cmd(command))
+    wait_current(two[0])
+    before = metric(two[0].first, "roost_search_answered_total")
+    for _ in range(100):
+        text = rng.choice((strings_of(rng), strings_of(rng), "who@example.org", f"<to{rng.randrange(50)}@")).encode()
+        program = rng.choice((b"SUBJECT", b"FROM", b"TO", b"CC")) + b" {%d+}\r\n%s" % (len(text), text)
+        with_index, without = (search(c, program) for c in clients[:2])
+        assert with_index == without, (SEED, program)
+        found += with_index != ["* SEARCH"]
+    assert found > 15 and metric(two[0].first, "roost_search_answered_total") > before + 90, SEED
+    for c in clients[:2]:
+        for command in "UNSELECT", "DELETE Large":
+            ok(c.cmd(command))
+
+
 @pytest.mark.slow
 def test_sort_and_thread_find_the_same(clients):
     rng = random.Random(SEED + 2)

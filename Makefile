@@ -140,6 +140,7 @@ bench-all: deps all
 	@bench/overload
 	@bench/instructions
 	@bench/cold
+	@bench/attachments
 	@bench/day
 	@if command -v weed >/dev/null; then bench/archive; else echo "bench/archive is skipped: it needs weed (SeaweedFS) on PATH"; fi
 	@bench/accounts

@@ -8,7 +8,6 @@
 #include "member_partition.h"
 #include "store_compact.h"
 #include "store_copy.h"
-#include "store_room.h"
 #include "store_turn.h"
 #include "ticker.h"
 #include "writer.h"

@@ -27,10 +27,8 @@ bool store_has_map_left(struct store *s);
 bool store_hold_index_room(struct store *s, struct fault *why);
 /* Whether the room for deleting is there. False with WHY: nothing may be added. */
 bool store_keeps_room(struct store *s, struct fault *why);
-/* Unless journal_segment_size is set, new segments and the reserves are sized for MAIL_BYTES of stored mail. The first
- * function is for the opening, and the second never makes segments smaller. Writer's thread. */
+/* store_fit_segments() for the opening, which begins with the smallest size. */
 void store_begin_fitting(struct store *s, uint64_t mail_bytes);
-void store_fit_segments(struct store *s, uint64_t mail_bytes);
 /* Set aside the room that compaction needs on a full disk, if it can be had. Only an entry that is larger than
  * journal_segment_size can need more. */
 void store_take_compaction_reserve(struct store *s);

@@ -47,6 +47,9 @@ epoch_t store_epoch_at(const struct store *s, lsn_t lsn);
 /* The newest EPOCH entry in the journal. false: none. Views are lent until the next change of the journal. */
 bool store_term(const struct store *s, struct store_term *term_r);
 
+/* Unless journal_segment_size is set, size new segments and the reserves for MAIL_BYTES of stored mail. Segments never
+ * become smaller. */
+void store_fit_segments(struct store *s, uint64_t mail_bytes);
 /* Whether the last attempt to add mail was refused for lack of room. */
 bool store_is_full(const struct store *s);
 /* Whether store_is_full() holds because of the disk, and not because of index_map_size. */

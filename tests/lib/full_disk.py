@@ -32,11 +32,13 @@ def leave(disk, octets):
 
 
 class Server:
-    """One server of COUNT members, whose partitions are on DISKS, if there are any."""
+    """One server of COUNT members, whose partitions are on DISKS, if there are any. A limit that is None keeps its default."""
 
     def __init__(self, count, disks=(), site=False, **limits):
         names = ["backenda1", "backenda2"][:count]
         self.m = Murder(users=["fred"], backends={"backenda": names}, limits={**LIMITS, **limits}, site=site)
+        for daemon in self.m.mupdate, *self.m.members.values():
+            daemon.values = {key: value for key, value in daemon.values.items() if value is not None}
         self.m.expect_event("driver.turn.refused")
         self.m.expect_event("driver.compaction.failed")
         for member, disk in zip(self.m.members.values(), disks):

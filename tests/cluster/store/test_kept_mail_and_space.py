@@ -65,3 +65,15 @@ def test_a_warning_comes_first_and_only_the_necessary_mail_is_dropped(small_disk
         wait_for(lambda: s.takes(LARGE) and "driver.expunged.early" in s.m.first.text(), "kept mail has made room")
         expunged, folders = kept(s)
         assert 20 <= expunged < 60 and folders == 1
+
+
+@pytest.mark.parametrize("expunge_delay", [0, 3600])
+def test_a_small_partition_needs_room_for_only_a_small_segment(small_disk, expunge_delay):
+    """The deleted mail is less than half of the largest segment."""
+    defaults = {"journal_segment_size": None, "journal_checkpoint": None, "journal_keep": None}
+    with Server(1, [small_disk("64m")], full_disk_grace_s=0, expunge_delay=expunge_delay, compact_rate="1G", **defaults) as s:
+        use_up(s, LARGE, 900)
+        stay_full(s, 2)
+        expunge(s, "1:100")
+        for _ in range(50):  # more than fit into the open segment
+            wait_for(lambda: s.takes(LARGE), "the deleted mail has made room", 60)

@@ -188,7 +188,7 @@ static void track_since(uint64_t *since_ms, bool holds)
  * are of no use without inodes, which return only with whole segments. */
 static uint64_t measure_shortfall(const struct member_partition *p, uint64_t wanted)
 {
-	const uint64_t least = config_number(p->writer->o->config, "journal_segment_size") / 2 + 1;
+	const uint64_t least = store_segment_size(p->store) / 2 + 1;
 	const struct file_space space = file_space(p->dir);
 	const uint64_t available = space.size != UINT64_MAX && space.inodes >= MIN_FREE_INODES ? space.available : 0;
 
@@ -221,7 +221,7 @@ static uint64_t weigh_deleted_mailboxes(struct member_partition *p, uint64_t eno
 static void plan_early_drop(struct member_partition *p)
 {
 	struct disk_space *d = p->space;
-	const uint64_t segment = config_number(p->writer->o->config, "journal_segment_size");
+	const uint64_t segment = store_segment_size(p->store);
 	const uint64_t shortfall = d->shortfall = measure_shortfall(p, segment + segment / 4 + PROBE_BYTES);
 	const struct kept_weight expunged = store_weigh_expunged(p->store, measure_shortfall(p, disk_space_margin(p)));
 	const uint64_t deleted = expunged.bytes < shortfall ? weigh_deleted_mailboxes(p, shortfall) : 0;

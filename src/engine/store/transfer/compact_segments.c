@@ -69,7 +69,7 @@ size_t segments_count_old(const struct store *s, const struct store_compact_opti
 static uint64_t enough(const struct store *s, bool is_urgent)
 {
 	uint64_t share = is_urgent ? 0 : journal_used((struct journal *)&s->journal) / 50,
-		 least = s->journal.segment_size / 2;
+		 least = (is_urgent ? s->journal.fitted_size : s->journal.segment_size) / 2;
 
 	return share > least ? share : least;
 }

@@ -322,6 +322,11 @@ uint64_t store_mail_bytes(struct store *s)
 	return stats.unpacked_bytes + stats.pack_bytes;
 }
 
+uint64_t store_segment_size(const struct store *s)
+{
+	return s->journal.fitted_size;
+}
+
 uint64_t store_journal_bytes_from(struct store *s, lsn_t lsn)
 {
 	return journal_bytes_from(&s->journal, lsn);

@@ -77,6 +77,8 @@ struct store_pack_stats {
 void store_pack_stats(struct store *s, struct store_pack_stats *st);
 /* What the journal and the packs of messages take on the disk. */
 uint64_t store_mail_bytes(struct store *s);
+/* The size of new segments, which is less than journal_segment_size in a small store. */
+uint64_t store_segment_size(const struct store *s);
 /* Bytes of journal from entry LSN on. Writer's thread. */
 uint64_t store_journal_bytes_from(struct store *s, lsn_t lsn);
 /* Whether no run is in progress, and all that O asks for is done. Unlike store_wants_compaction(), it is false while a

@@ -87,6 +87,17 @@ enum pack_result lookup_stored_summary(struct message_lookup *l, mailbox_id_t ma
 	return result == PACK_OK && (!summary_read(item, mailbox, s_r) || s_r->body != m->body) ? PACK_ABSENT : result;
 }
 
+lsn_t lookup_summarized_body(struct message_lookup *l, mailbox_id_t mailbox, uint32_t uid)
+{
+	const struct pack_key at = { PACK_SUMMARIES, mailbox, uid };
+	struct bytes item = BYTES_NONE;
+	struct summary s;
+
+	if (borrow_summary_item(l, &l->summaries, at, true, &item) != PACK_OK)
+		return 0;
+	return summary_read(item, mailbox, &s) ? s.body : 0;
+}
+
 enum pack_result lookup_sort_keys(struct message_lookup *l, mailbox_id_t mailbox, const struct message *m,
                                   bool may_wait, struct bytes *keys_r)
 {

@@ -37,7 +37,9 @@ void message_lookup_fini(struct message_lookup *l);
 /* The stored summary of M in MAILBOX. ABSENT also if it is damaged or out of date. */
 enum pack_result lookup_stored_summary(struct message_lookup *l, mailbox_id_t mailbox, const struct message *m,
                                        bool may_wait, struct summary *s_r);
-/* The same for its sort keys, which are for mime_sort_keys_read(). */
+/* The body of the stored summary of UID, also if that message is gone; 0: there is none. It may wait for the disk. */
+lsn_t lookup_summarized_body(struct message_lookup *l, mailbox_id_t mailbox, uint32_t uid);
+/* Like lookup_stored_summary(), for its sort keys, which are for mime_sort_keys_read(). */
 enum pack_result lookup_sort_keys(struct message_lookup *l, mailbox_id_t mailbox, const struct message *m,
                                   bool may_wait, struct bytes *keys_r);
 /* The summary of BODY from the index and the journal or a pack. HINT is a mailbox that has it, or 0. OK; NO_MAILBOX:

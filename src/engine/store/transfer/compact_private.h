@@ -229,6 +229,21 @@ void extending_note_job(struct pack_job *j);
 bool extending_is_due(struct store *s, struct compaction *c, const struct store_compact_options *o);
 bool extending_step(struct store *s, struct compaction *c);
 
+/* ---- compact_sources.c ---- */
+
+/* Set WANTED, and zero the rest. */
+struct summary_sources {
+	size_t wanted;       /* summaries that are being made; it bounds the work */
+	size_t listed;       /* summaries of sources */
+	struct map examined; /* the sources */
+	struct map uids;     /* of bodies, in their source */
+};
+/* The summary of BODY in the mailbox SOURCE, valid until L's next call. False: it has none, or finding it would cost
+ * more than making it. */
+bool summary_sources_find(struct summary_sources *s, struct message_lookup *l, struct kv_txn *catalog,
+                          mailbox_id_t source, lsn_t body, struct summary *summary_r);
+void summary_sources_fini(struct summary_sources *s);
+
 /* ---- compact_sweep.c ---- */
 
 /* Writer's thread, as the next. */

@@ -96,6 +96,7 @@ struct summary_batch {
 	uint64_t renewal;
 	struct buffer changes;   /* struct pack_change each */
 	struct buffer structure; /* for summary_extend() */
+	struct summary_sources sources;
 
 	/* New summaries cannot be read before their job is committed, so their sort keys are made along with them. */
 	bool prepares_keys;
@@ -126,6 +127,7 @@ static void batch_end(struct summary_batch *b)
 	journal_unpin(&b->lookup.store->journal, &b->pin);
 	buffer_fini(&b->changes);
 	buffer_fini(&b->structure);
+	summary_sources_fini(&b->sources);
 	buffer_fini(&b->prepared);
 }
 
@@ -169,6 +171,17 @@ static void prepare_sort_keys(struct summary_batch *b, uint32_t uid, const struc
 	buffer_set_u32le(&b->prepared, start - sizeof(uint32_t), (uint32_t)(b->prepared.n - start));
 }
 
+/* False: the message cannot be read. */
+static bool find_new_summary(struct summary_batch *b, lsn_t body, struct summary *s_r)
+{
+	struct catalog_home home;
+	const bool has_source = catalog_home(b->job->t, body, &home) && home.is_packed && home.owner != b->mailbox;
+
+	if (has_source && summary_sources_find(&b->sources, &b->lookup, b->job->t, home.owner, body, s_r))
+		return true;
+	return lookup_summary(&b->lookup, b->mailbox, body, s_r, NULL) == STORE_OK;
+}
+
 /* pack_load_fn. A message that cannot be read gets a summary without a body, which readers ignore and a
  * sweep replaces. */
 static bool load_summary(void *arg, uint64_t uid, struct pack_item *item)
@@ -179,7 +192,7 @@ static bool load_summary(void *arg, uint64_t uid, struct pack_item *item)
 	struct message m;
 	const bool exists = index_message(b->lookup.t, b->mailbox, (uint32_t)uid, &m) == KV_OK;
 
-	if (!exists || lookup_summary(&b->lookup, b->mailbox, m.body, &summary, NULL) != STORE_OK)
+	if (!exists || !find_new_summary(b, m.body, &summary))
 		summary = (struct summary){ .home = b->mailbox };
 	else
 		(void)summary_extend(&b->lookup, b->mailbox, &m, &summary, &b->structure);
@@ -223,6 +236,7 @@ static bool batch_apply(struct summary_batch *b, struct pack_job *j)
 	struct fault why;
 
 	b->job = j;
+	b->sources.wanted = changes.count;
 	j->o.tag = b->renewal;
 	return pack_job_apply(j, &changes, &why) == changes.count;
 }

@@ -3,6 +3,7 @@ layer_sources += files(
   'compact_packs.c',
   'compact_recent.c',
   'compact_segments.c',
+  'compact_sources.c',
   'compact_summaries.c',
   'compact_sweep.c',
   'index_check.c',

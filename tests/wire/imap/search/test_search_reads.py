@@ -7,6 +7,7 @@ import pytest
 
 from imap_commands import ok
 from roost import Murder, status, wait_for
+from tools import roost
 
 COUNT, SIZE = 120, 40_000
 
@@ -14,7 +15,7 @@ COUNT, SIZE = 120, 40_000
 def message(number):
     """Its size is mostly an attachment, so that a read of it is obvious beside those of the index."""
     words = f"every number{number}end " + ("rare words" if number % 10 == 0 else "other") + " Äpfel 東京"
-    filler = random.Random(number).randbytes(SIZE // 2).hex("\n", 38).replace("\n", "\r\n")
+    filler = random.Random(number).randbytes(SIZE // 2).hex("\n", 38).replace("\n", " \r\n")  # no run of base64, which is packed apart
     return (f"Subject: test {number}\r\nContent-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\nContent-Type: text/plain; charset=utf-8\r\n\r\n"
             f"{words}\r\n--b\r\nContent-Type: image/png\r\n\r\n{filler}\r\n--b--\r\n").encode()
 
@@ -25,6 +26,10 @@ def bytes_read(m, thread=None):
     if thread:
         path, = (task for task in path.glob("task/*") if (task / "comm").read_text().strip() == thread)
     return int(re.search(r"rchar: (\d+)", (path / "io").read_text())[1])
+
+
+def summary_packs(m):
+    return pathlib.Path(m.first.values["partition-default"]).glob("journal/packs/*.sum")
 
 
 def wait_indexed(m, texts):
@@ -90,6 +95,24 @@ def test_moved_and_copied_mail_is_not_read_again(filled):
     assert search(m, c, "SEARCH BODY number77end")[0] == "37"
     answer, reads = search(m, c, "SEARCH RETURN (COUNT) BODY rare")
     assert answer == "COUNT 8" and reads < 3
+
+
+def test_the_summaries_of_moved_mail_are_made_without_reading_it(filled):
+    m, c = filled
+    items = "FETCH 1:* (BODYSTRUCTURE ENVELOPE EMAILID RFC822.SIZE)"
+    listed = ok(c.cmd(items))
+    roost("compact", m.first)
+    m.first.stop()  # which empties the cache of blocks
+    m.first.start()
+    m.wait_until_ready()
+    c = m.raw().login("fred")
+    before, read = set(summary_packs(m)), bytes_read(m, "maintenance")
+    for command in "SELECT INBOX", "CREATE Moved", "MOVE 1:* Moved", "SELECT Moved":
+        ok(c.cmd(command))
+    wait_for(lambda: set(summary_packs(m)) - before, "the new folder has summaries")
+    assert bytes_read(m, "maintenance") - read < COUNT * SIZE // 10
+    assert ok(c.cmd(items)) == listed
+    c.close()
 
 
 def test_a_large_copy_keeps_the_words_of_each_message(filled):

@@ -67,7 +67,7 @@ fuzz_targets = {
   's3_xml': ['base', 'objects'],
   'salvage': ['base', 'mime', 'imap', 'kv', 'store'],
   'sasl_server': ['base', 'auth'],
-  'filter_block': ['base', 'fulltext'],
+  'filter_block': ['base', 'mime', 'fulltext'],
   'search_text': ['base', 'mime', 'fulltext'],
   'short_forms': ['base', 'call', 'http', 'lmtp', 'mta', 'pop3', 'postfix', 'trace'],
   'sieve_answers': ['base', 'cli'],

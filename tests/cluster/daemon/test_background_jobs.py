@@ -266,6 +266,8 @@ def daily_use(count, disk):
     for member in m.members.values():
         member.values.update({"partition-second": f"{m.dir}/{member.name}/second", "defaultpartition": "default", "journal_segment_size": "128K",
                               **site.push.values})
+        if disk:  # an erasure on a full disk deletes the index, and the disk would not stay full
+            member.values["search_index"] = "no"
     site.start()
     m.front = m.add_frontend(m.values, web=True)
     m.administrator = Client(m.front, "admin")

@@ -154,6 +154,8 @@ uint64_t compact_meta(struct store *s, const char *key);
 
 /* ---- compact_segments.c ---- */
 
+/* So many bytes have to be freed before a survey or a sweep, however small the store is. */
+uint64_t segments_least_garbage(const struct store *s, bool is_urgent);
 /* How many segments, from the first on, are old. */
 size_t segments_count_old(const struct store *s, const struct store_compact_options *o);
 bool segments_want_run(struct store *s, const struct store_compact_options *o);

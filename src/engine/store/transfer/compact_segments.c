@@ -65,11 +65,16 @@ size_t segments_count_old(const struct store *s, const struct store_compact_opti
 	return checkpoint == 0 ? 0 : n;
 }
 
+uint64_t segments_least_garbage(const struct store *s, bool is_urgent)
+{
+	return (is_urgent ? s->journal.fitted_size : s->journal.segment_size) / 2;
+}
+
 /* So much has to have died for a survey. */
 static uint64_t enough(const struct store *s, bool is_urgent)
 {
 	uint64_t share = is_urgent ? 0 : journal_used((struct journal *)&s->journal) / 50,
-		 least = (is_urgent ? s->journal.fitted_size : s->journal.segment_size) / 2;
+		 least = segments_least_garbage(s, is_urgent);
 
 	return share > least ? share : least;
 }

@@ -34,7 +34,7 @@ bool sweep_is_due(struct store *s, struct compaction *c, const struct store_comp
 {
 	const struct sweep *w = &c->sweep;
 	struct packs_size messages, summaries;
-	const uint64_t least = (o->is_urgent ? s->journal.fitted_size : s->journal.segment_size) / 2;
+	const uint64_t least = segments_least_garbage(s, o->is_urgent);
 	uint64_t share;
 
 	if (s->packs->catalog == NULL)
@@ -53,7 +53,7 @@ void sweep_begin(struct store *s, struct compaction *c)
 	struct sweep *w = &c->sweep;
 
 	/* An extent that did not fit on the disk may fit without the messages that have been removed since. */
-	if (w->phase != SWEEP_IDLE && !(w->has_failed && s->freed - w->freed > s->journal.fitted_size / 2))
+	if (w->phase != SWEEP_IDLE && !(w->has_failed && s->freed - w->freed > segments_least_garbage(s, true)))
 		return;
 	*w = (struct sweep){ .phase = SWEEP_HOMES,
 		             .started_at = store_applied_lsn(s),

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "alloc.h"
@@ -26,8 +27,11 @@
 /* An operator's request is a file. A request for the status also makes the indexer look for it. */
 #define POLL_MS 10000
 /* Fewer changes wait for some polls, a search or the status, because a transaction costs more than their filters. */
-#define CHANGES_PER_ROUND 1000
+#define MIN_CHANGES_PER_ROUND 1000
 #define POLLS_PER_ROUND 6
+/* Each mailbox gets a block in a round, and small blocks are merged more often. So a round of many waits for more. */
+#define CHANGES_PER_MAILBOX 100
+#define MAX_CHANGES_PER_ROUND 10000
 /* Mailboxes that are remembered; beyond it all are looked at. */
 #define DIRTY_MAX 100000
 /* Names read through one view. */
@@ -225,23 +229,62 @@ static void run_round(struct indexer *ix)
 	(void)pthread_mutex_unlock(&ix->lock);
 }
 
+/* Whether there is work other than new mail. */
+static bool has_upkeep(struct indexer *ix)
+{
+	bool has;
+
+	(void)pthread_mutex_lock(&ix->lock);
+	has = ix->wants_scan || ix->wants_rebuild != REBUILD_NOT || ix->text == NULL || ix->erased < ix->erase_to ||
+	      ix->compacted < ix->compactions;
+	(void)pthread_mutex_unlock(&ix->lock);
+	return has || backfill_has_work(ix) || batch_has_old_mail(ix);
+}
+
+static bool has_dirty_mailboxes(struct indexer *ix)
+{
+	bool has;
+
+	(void)pthread_mutex_lock(&ix->lock);
+	has = ix->dirty.n > 0;
+	(void)pthread_mutex_unlock(&ix->lock);
+	return has;
+}
+
 /* Whether there is something to do now; else for how long there is not. */
 static bool has_work(struct indexer *ix, uint64_t *rest_ms_r)
 {
 	uint64_t now = clock_mono_ms();
-	bool has;
+	bool has = has_dirty_mailboxes(ix) || has_upkeep(ix);
 
-	(void)pthread_mutex_lock(&ix->lock);
-	has = ix->wants_scan || ix->dirty.n > 0 || ix->wants_rebuild != REBUILD_NOT || ix->text == NULL ||
-	      ix->erased < ix->erase_to || ix->compacted < ix->compactions;
-	(void)pthread_mutex_unlock(&ix->lock);
-	has = has || backfill_has_work(ix) || batch_has_old_mail(ix);
 	*rest_ms_r = POLL_MS;
 	if (has && now < ix->not_before_ms) {
 		has = false;
 		*rest_ms_r = ix->not_before_ms - now < POLL_MS ? ix->not_before_ms - now : POLL_MS;
 	}
 	return has;
+}
+
+/* The caller holds the lock. */
+static bool has_enough_changes(const struct indexer *ix)
+{
+	const uint64_t wanted = MAX(CHANGES_PER_MAILBOX * ix->dirty.n, MIN_CHANGES_PER_ROUND);
+
+	return ix->dirty.n > 0 && ix->changes >= MIN(wanted, MAX_CHANGES_PER_ROUND);
+}
+
+/* Without the second sleep, a steady trickle of mail would get a transaction for every few messages. */
+static void pause_after_round(struct indexer *ix)
+{
+	bool has_few_changes;
+
+	if (sleep_until_changed(ix, GATHER_MS, true) || has_upkeep(ix))
+		return;
+	(void)pthread_mutex_lock(&ix->lock);
+	has_few_changes = ix->dirty.n > 0 && !has_enough_changes(ix);
+	(void)pthread_mutex_unlock(&ix->lock);
+	if (has_few_changes)
+		(void)sleep_until_changed(ix, POLL_MS, false);
 }
 
 static void *indexer_main(void *arg)
@@ -258,8 +301,10 @@ static void *indexer_main(void *arg)
 
 		if (works) {
 			run_round(ix);
-			ms = GATHER_MS;
-		} else if (store_is_filling(ix->store)) {
+			pause_after_round(ix);
+			continue;
+		}
+		if (store_is_filling(ix->store)) {
 			atomic_store(&ix->state, INDEXER_BEHIND);
 		} else if (atomic_load(&ix->state) == INDEXER_CURRENT) {
 			/* Whatever was applied had nothing for us. */
@@ -268,7 +313,7 @@ static void *indexer_main(void *arg)
 			indexer_forget_text(ix);
 			polls = ms == POLL_MS ? POLLS_PER_ROUND : 1;
 		}
-		while (!sleep_until_changed(ix, ms, works) && polls > 1 && access(request, F_OK) != 0)
+		while (!sleep_until_changed(ix, ms, false) && polls > 1 && access(request, F_OK) != 0)
 			polls--;
 	}
 	backfill_end(ix);
@@ -387,7 +432,7 @@ void indexer_changed(struct indexer *ix, const struct store_changes *changes)
 		map_fini(&ix->dirty);
 		ix->wants_scan = true;
 	}
-	if (ix->changes >= CHANGES_PER_ROUND && ix->dirty.n > 0 && !ix->is_gathering)
+	if (has_enough_changes(ix) && !ix->is_gathering)
 		indexer_wake(ix);
 	(void)pthread_mutex_unlock(&ix->lock);
 }
@@ -413,11 +458,8 @@ void indexer_replaced(struct indexer *ix)
 
 static const char *state_name(struct indexer *ix)
 {
-	bool has_changes;
+	const bool has_changes = has_dirty_mailboxes(ix);
 
-	(void)pthread_mutex_lock(&ix->lock);
-	has_changes = ix->dirty.n > 0;
-	(void)pthread_mutex_unlock(&ix->lock);
 	switch ((enum indexer_state)atomic_load(&ix->state)) {
 	case INDEXER_BEHIND:
 		return "behind";

@@ -17,6 +17,7 @@
 #define JOURNAL_PER_CHECKPOINT_BYTE 4 /* so that frequent checkpoints add at most a quarter to the journal's writes */
 #define BURST_BYTES_PER_S (1u << 20)
 #define BURST_SAMPLE_MS 200
+#define BURST_PAUSE_MS 2000 /* a shorter pause does not end a burst */
 /* Outside a burst, less than MIN_KEPT_BYTES arrive in this time, so a new mark is seen before its entries are old. */
 #define RETENTION_MEASURE_MS 5000
 
@@ -27,7 +28,9 @@ static void sample_journal_growth(struct journal_retention *r, struct member_par
 	const uint64_t grown = flushed - MIN(r->sampled_bytes, flushed);
 	const bool was_in_burst = r->is_in_burst;
 
-	r->is_in_burst = grown * 1000 / (now_ms - r->sampled_ms) >= BURST_BYTES_PER_S;
+	if (grown * 1000 / (now_ms - r->sampled_ms) >= BURST_BYTES_PER_S)
+		r->burst_end_ms = now_ms + BURST_PAUSE_MS;
+	r->is_in_burst = now_ms < r->burst_end_ms;
 	r->sampled_ms = now_ms;
 	r->sampled_bytes = flushed;
 	if (was_in_burst && !r->is_in_burst)

@@ -10,6 +10,7 @@ struct member_partition;
 /* It begins as zeros. */
 struct journal_retention {
 	uint64_t sampled_ms, sampled_bytes; /* what the journal had written at that time */
+	uint64_t burst_end_ms;
 	bool is_in_burst;
 	uint64_t measure_ms; /* when the rest is next updated */
 	uint64_t packed_bytes, mail_bytes;

@@ -10,6 +10,7 @@ layer_sources += files(
   'clock.c',
   'clock_history.c',
   'completion.c',
+  'compression.c',
   'cpu_time.c',
   'cursor.c',
   'cyrus_ids.c',
@@ -42,5 +43,5 @@ layer_sources += files(
 layer_sources += configure_file(
   input: 'version.c.in', output: 'version.c', configuration: { 'VERSION': meson.project_version() })
 layer_sources += configure_file(input: 'library_files.c.in', output: 'library_files.c', configuration: library_files)
-layer_deps = [dep_jansson, dep_dl, dep_xxhash]
+layer_deps = [dep_jansson, dep_dl, dep_xxhash, dep_zstd]
 layer_dirs = ['config', 'log', 'metrics', 'text']

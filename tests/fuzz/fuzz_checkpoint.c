@@ -2,7 +2,7 @@
  * that it reaches the decoders: a byte for the size of the pieces that are fed, then for each block its kind, a 16-bit
  * size and its content. A kind with the high bit set is compressed first. */
 #include "checkpoint.h"
-#include "compressed_body.h"
+#include "compression.h"
 #include "fuzz.h"
 #include "index.h"
 
@@ -23,7 +23,7 @@ static void add_block(struct buffer *file, uint8_t kind, struct bytes content)
 
 	if ((kind & 0x80) != 0) {
 		buffer_add_u32le(&frame, (uint32_t)content.n);
-		FUZZ_CHECK(body_add_frame(&frame, content, 1));
+		FUZZ_CHECK(compress_frame(&frame, content, 1));
 		content = buffer_bytes(&frame);
 	}
 	buffer_add_str(file, "RCB1");

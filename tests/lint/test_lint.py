@@ -27,7 +27,7 @@ IN_SRC_ONLY = {"sscanf", "scanf", "fscanf", "usleep", "rand", "srand"}
 # Put together, so that this file does not hold them itself.
 BANNED_WORDS = ["/" + "work/", "session" + " of", "Co-Authored" + "-By"]
 
-VENDORS = {"lmdb.h": "kv", "uv.h": "net", "zlib.h": "net", "sqlite3.h": "fulltext", "pcre2.h": "sieve", "zstd.h": "common",
+VENDORS = {"lmdb.h": "kv", "uv.h": "net", "zlib.h": "net", "sqlite3.h": "fulltext", "pcre2.h": "sieve", "zstd.h": "base",
            "seccomp.h": "sandbox"}
 # By which layers a pure one is known: no socket, no clock, no file.
 PURE = ["mime", "names", "search", "imap", "sieve", "lmtp", "pop3", "managesieve", "mupdate", "csync", "replica", "health"]

@@ -14,7 +14,7 @@
 #include <xxhash.h>
 
 #include "alloc.h"
-#include "compressed_body.h"
+#include "compression.h"
 #include "cursor.h"
 #include "file.h"
 #include "store_set.h"
@@ -48,7 +48,7 @@ void text_entry_encode(const struct text_entry *e, struct buffer *to)
 	buffer_add_varint(to, e->memory);
 	buffer_add_varint(to, e->interruptions);
 	buffer_add_varint(to, e->text.n);
-	if (e->text.n > 0 && !body_add_frame(to, buffer_bytes(&e->text), ENTRY_ZSTD_LEVEL))
+	if (e->text.n > 0 && !compress_frame(to, buffer_bytes(&e->text), ENTRY_ZSTD_LEVEL))
 		return; /* without its hash, the entry counts as damaged */
 	buffer_set_u64le(to, 0, XXH3_64bits(to->p + sizeof(uint64_t), to->n - sizeof(uint64_t)));
 }
@@ -63,7 +63,7 @@ bool text_entry_decode(struct bytes file, size_t max, struct text_entry *e)
 	    !cursor_varint(&c, &e->timeout_s) || !cursor_varint(&c, &e->memory) ||
 	    !cursor_varint(&c, &e->interruptions) || !cursor_varint(&c, &n) || n > max)
 		return false;
-	return n == 0 || body_decompress(cursor_rest(&c), n, &e->text);
+	return n == 0 || decompress_frames(cursor_rest(&c), n, &e->text);
 }
 
 static char *text_path(const struct text_cache *c, const char *key)

@@ -6,7 +6,7 @@
 
 #include "backup_lib.h"
 #include "body.h"
-#include "compressed_body.h"
+#include "compression.h"
 #include "entry.h"
 #include "salvage_file.h"
 #include "store.h"
@@ -55,7 +55,7 @@ static lsn_t deliver_compressed(struct store *s, struct bytes message)
 	store_view_close(&v);
 	delivery = (struct entry_delivery){ .mailbox = m.id, .uid = m.uidnext, .modseq = m.highestmodseq + 1 };
 	for (struct bytes rest = message; rest.n > 0; rest = bytes_from(rest, ENTRY_BLOCK)) {
-		assert_true(body_add_frame(&frames, bytes_sub(rest, 0, ENTRY_BLOCK), 1));
+		assert_true(compress_frame(&frames, bytes_sub(rest, 0, ENTRY_BLOCK), 1));
 		buffer_add_u32le(&ends, (uint32_t)frames.n);
 	}
 	entry_sums(message, &sums);
@@ -329,8 +329,8 @@ static void *compress_and_wait(void *barrier)
 	static const uint8_t block[ENTRY_BLOCK];
 	struct buffer frame = { 0 }, content = { 0 };
 
-	if (!body_add_frame(&frame, bytes_make(block, sizeof(block)), 3) ||
-	    !body_decompress(buffer_bytes(&frame), sizeof(block), &content))
+	if (!compress_frame(&frame, bytes_make(block, sizeof(block)), 3) ||
+	    !decompress_frames(buffer_bytes(&frame), sizeof(block), &content))
 		abort();
 	buffer_fini(&frame);
 	buffer_fini(&content);
@@ -349,7 +349,7 @@ static void idle_threads_keep_no_contexts(void **state)
 	assert_int_equal(pthread_barrier_init(&barrier, NULL, 2), 0);
 	assert_true(thread_start(&thread, "compressor", compress_and_wait, &barrier, NULL));
 	(void)pthread_barrier_wait(&barrier);
-	body_free_spare_contexts();
+	compression_free_spares();
 	after = allocated_bytes();
 	(void)pthread_barrier_wait(&barrier);
 	assert_int_equal(pthread_join(thread, NULL), 0);

@@ -5,7 +5,7 @@
 
 #include "import_files.h"
 
-#include "compressed_body.h"
+#include "compression.h"
 #include "export_files.h"
 #include "inflater.h"
 #include "words.h"
@@ -309,7 +309,7 @@ static bool expand_message(struct buffer *file, size_t limit, const char *name, 
 	if (bytes_starts(packed, BYTES_LIT("\x1f\x8b")))
 		ok = inflater_gunzip(packed, limit, &plain);
 	else if (bytes_starts(packed, BYTES_LIT("\x28\xb5\x2f\xfd")))
-		ok = body_decompress_stream(packed, limit, &plain);
+		ok = decompress_stream(packed, limit, &plain);
 	else
 		return true;
 	buffer_fini(file);

@@ -5,7 +5,7 @@
 #include <sys/random.h>
 
 #include "arena_grow.h"
-#include "compressed_body.h"
+#include "compression.h"
 
 #define OBJECT_MAGIC "ROOSTAR1"
 
@@ -46,7 +46,7 @@ bool archive_block_decode(const struct seal_key *key, uint64_t offset, struct by
 	if (ok && size == cursor_left(&c))
 		buffer_add(to, cursor_rest(&c));
 	else if (ok)
-		ok = body_decompress(cursor_rest(&c), size, to);
+		ok = decompress_frames(cursor_rest(&c), size, to);
 	buffer_fini(&plain);
 	return ok;
 }
@@ -103,7 +103,7 @@ static size_t add_sealed_block(struct archive_builder *b, struct bytes mail)
 	struct buffer plain = { 0 };
 
 	buffer_add_u32le(&plain, (uint32_t)mail.n);
-	if (b->level == 0 || !body_add_frame(&plain, mail, b->level) || plain.n - sizeof(uint32_t) >= mail.n) {
+	if (b->level == 0 || !compress_frame(&plain, mail, b->level) || plain.n - sizeof(uint32_t) >= mail.n) {
 		plain.n = sizeof(uint32_t);
 		buffer_add(&plain, mail);
 	}

@@ -6,6 +6,7 @@
 
 #include "body_backend.h"
 #include "compressed_body.h"
+#include "compression.h"
 #include "entry.h"
 #include "store_core.h"
 #include "store_set.h"
@@ -53,7 +54,7 @@ static bool read_piece(const struct journal_reader *entry, const struct body_han
 	                              is_compressed ? &frames : to, why);
 
 	if (ok && is_compressed)
-		(void)body_decompress(buffer_bytes(&frames), size, to); /* the size is checked below */
+		(void)decompress_frames(buffer_bytes(&frames), size, to); /* the size is checked below */
 	buffer_fini(&frames);
 	got = bytes_from(buffer_bytes(to), start);
 	if (ok && (got.n != size || (p->sums.n > 0 ? !entry_blocks_are_whole(p->sums, p->first / ENTRY_BLOCK, got)

@@ -14,4 +14,4 @@ layer_sources += files(
   'store_records.c',
   'store_types.c',
 )
-layer_deps = [dep_xxhash, dep_zstd]
+layer_deps = [dep_xxhash]

@@ -1,7 +1,7 @@
 /* store_damage.c - collects what is left of a damaged message, and finds its mailboxes. */
 #include "store_damage.h"
 
-#include "compressed_body.h"
+#include "compression.h"
 #include "entry_placeholder.h"
 #include "index.h"
 #include "store_core.h"
@@ -77,7 +77,7 @@ static bool use_intact_body(struct entry *e, const struct index_body *b, struct 
 	if (stored.n == b->size)
 		buffer_add(&message, stored);
 	else
-		(void)body_decompress(stored, b->size, &message);
+		(void)decompress_frames(stored, b->size, &message);
 	e->body = arena_copy(a, buffer_bytes(&message));
 	entry_sums(e->body, &sums);
 	e->append.sums = arena_adopt(a, &sums);

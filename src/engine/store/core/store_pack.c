@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
-#include "compressed_body.h"
+#include "compression.h"
 #include "entry.h"
 #include "index.h"
 #include "packed_message.h"
@@ -66,7 +66,7 @@ static bool pack_entry(struct packing_bodies *p, const struct entry *e, struct p
 		return false;
 	if (e->append.compressed.size > 0) {
 		buffer_clear(&p->message);
-		(void)body_decompress(e->body, head.size, &p->message);
+		(void)decompress_frames(e->body, head.size, &p->message);
 		message = buffer_bytes(&p->message);
 	}
 	head.structure = buffer_bytes(&p->structure);

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "alloc.h"
-#include "compressed_body.h"
+#include "compression.h"
 #include "cursor.h"
 #include "index_tables.h"
 
@@ -71,7 +71,7 @@ static bool end_records(struct writer *w, struct fault *why)
 
 	buffer_clear(&w->frame);
 	buffer_add_u32le(&w->frame, (uint32_t)records.n);
-	if (!w->compresses || !body_add_frame(&w->frame, records, BLOCK_ZSTD_LEVEL) || w->frame.n >= records.n)
+	if (!w->compresses || !compress_frame(&w->frame, records, BLOCK_ZSTD_LEVEL) || w->frame.n >= records.n)
 		return end_block(w, BLOCK_RECORDS, why);
 	begin_block(w);
 	buffer_add(&w->block, buffer_bytes(&w->frame));
@@ -256,7 +256,7 @@ static bool read_compressed(struct checkpoint_reader *r, struct bytes data, stru
 
 	buffer_clear(&r->expanded);
 	if (!cursor_u32le(&c, &size) || size == 0 || size > BLOCK_MAX ||
-	    !body_decompress(cursor_rest(&c), size, &r->expanded))
+	    !decompress_frames(cursor_rest(&c), size, &r->expanded))
 		return damaged_checkpoint(r, why, "a block cannot be decompressed");
 	return read_records(r, buffer_bytes(&r->expanded), why);
 }

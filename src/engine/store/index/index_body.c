@@ -1,6 +1,6 @@
 /* index_body.c - the records of bodies. */
 #include "arena.h"
-#include "compressed_body.h"
+#include "compression.h"
 #include "cursor.h"
 #include "index_archive.h"
 #include "index_tables.h"
@@ -46,7 +46,7 @@ bool index_body_is(const struct index_body *b, struct bytes stored)
 
 	if (stored.n == b->size)
 		return entry_hash(stored) == b->hash;
-	is = body_decompress(stored, b->size, &message) && entry_hash(buffer_bytes(&message)) == b->hash;
+	is = decompress_frames(stored, b->size, &message) && entry_hash(buffer_bytes(&message)) == b->hash;
 	buffer_fini(&message);
 	return is;
 }

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
-#include "compressed_body.h"
+#include "compression.h"
 #include "cursor.h"
 #include "order.h"
 
@@ -181,7 +181,7 @@ bool extent_block_decode(const struct extent_block *block, struct bytes stored, 
 	if (stored.n != block->stored || entry_hash(stored) != block->hash)
 		return false;
 	if (block->stored != block->size)
-		return body_decompress(stored, block->size, to);
+		return decompress_frames(stored, block->size, to);
 	buffer_add(to, stored);
 	return true;
 }

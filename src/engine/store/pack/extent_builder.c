@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "compressed_body.h"
+#include "compression.h"
 
 /* Larger blocks compress better, and take longer to decompress for one item. */
 static size_t block_size_of(enum pack_stream stream)
@@ -34,7 +34,7 @@ bool extent_next_unit(const struct extent *e, struct extent_unit *u)
 static bool decompresses_to(struct bytes frame, struct bytes content)
 {
 	struct buffer again = { 0 };
-	const bool is_same = body_decompress(frame, content.n, &again) && bytes_equal(buffer_bytes(&again), content);
+	const bool is_same = decompress_frames(frame, content.n, &again) && bytes_equal(buffer_bytes(&again), content);
 
 	buffer_fini(&again);
 	return is_same;
@@ -52,7 +52,7 @@ static void add_block(struct extent_builder *b, struct bytes content)
 	const size_t start = b->stored.n;
 	struct bytes stored = BYTES_NONE;
 
-	if (b->job->o.level > 0 && body_add_frame(&b->stored, content, level_of_block(b, content.n)))
+	if (b->job->o.level > 0 && compress_frame(&b->stored, content, level_of_block(b, content.n)))
 		stored = bytes_from(buffer_bytes(&b->stored), start);
 	if (stored.n == 0 || stored.n >= content.n - content.n / 64 || !decompresses_to(stored, content)) {
 		b->stored.n = start;

@@ -4,7 +4,7 @@
 #include <openssl/sha.h>
 #include <string.h>
 
-#include "compressed_body.h"
+#include "compression.h"
 #include "cursor.h"
 #include "keyring.h"
 #include "repository_private.h"
@@ -87,7 +87,7 @@ void mapped_block_seal(const struct mapped_block *b, struct bytes stored, bool c
 	const struct seal_key key = key_of_mapped_block(b);
 	struct buffer frame = { 0 };
 
-	if (compresses && body_add_frame(&frame, stored, REPOSITORY_ZSTD_LEVEL) && frame.n < stored.n)
+	if (compresses && compress_frame(&frame, stored, REPOSITORY_ZSTD_LEVEL) && frame.n < stored.n)
 		stored = buffer_bytes(&frame);
 	seal_block(&key, stored.n, stored, to);
 	buffer_fini(&frame);
@@ -106,7 +106,7 @@ bool mapped_block_unseal(const struct mapped_block *b, struct bytes chunk, struc
 	size = sealed.n - SEAL_TAG_SIZE;
 	if (size == b->length)
 		return unseal_block(&key, size, sealed, to);
-	ok = unseal_block(&key, size, sealed, &frame) && body_decompress(buffer_bytes(&frame), b->length, to);
+	ok = unseal_block(&key, size, sealed, &frame) && decompress_frames(buffer_bytes(&frame), b->length, to);
 	buffer_fini(&frame);
 	return ok;
 }

@@ -6,7 +6,7 @@
 #include "alloc.h"
 #include "arena_grow.h"
 #include "clock.h"
-#include "compressed_body.h"
+#include "compression.h"
 #include "cursor.h"
 #include "file.h"
 #include "keyring.h"
@@ -45,7 +45,7 @@ bool repository_put(struct repository *r, const char *name, struct bytes content
 	if (bytes_starts(bytes_of(name), BYTES_LIT(REPOSITORY_CHUNKS)))
 		ok = blocks_compress(r, name, content, &plain, why);
 	else
-		ok = body_add_frame(&plain, content, REPOSITORY_ZSTD_LEVEL) ||
+		ok = compress_frame(&plain, content, REPOSITORY_ZSTD_LEVEL) ||
 		     fault_set(why, FAULT_OPERATOR, "%s cannot be compressed", name);
 	keyring_seal(r->keys, name, buffer_bytes(&plain), &sealed);
 	buffer_fini(&plain);
@@ -80,7 +80,7 @@ static bool fetch_stored_object(struct repository *r, const char *name, struct b
 	uint64_t size;
 
 	if (ok && !(cursor_u64le(&c, &size) && size <= OBJECT_SIZE_MAX &&
-	            body_decompress(bytes_from(buffer_bytes(&plain), sizeof(size)), size, to)))
+	            decompress_frames(bytes_from(buffer_bytes(&plain), sizeof(size)), size, to)))
 		ok = fault_set(why, FAULT_OPERATOR, "%s/%s is malformed", r->url, name);
 	*result_r = get.result;
 	buffer_fini(&plain);

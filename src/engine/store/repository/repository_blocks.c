@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "alloc.h"
-#include "compressed_body.h"
+#include "compression.h"
 #include "cursor.h"
 #include "keyring.h"
 #include "repository_private.h"
@@ -46,7 +46,7 @@ bool blocks_compress(struct repository *r, const char *name, struct bytes conten
 
 	for (uint32_t number = 0; ok && content.n > 0; number++, content = bytes_from(content, CHUNK_BLOCK)) {
 		buffer_clear(&frame);
-		ok = body_add_frame(&frame, bytes_sub(content, 0, CHUNK_BLOCK), REPOSITORY_ZSTD_LEVEL) ||
+		ok = compress_frame(&frame, bytes_sub(content, 0, CHUNK_BLOCK), REPOSITORY_ZSTD_LEVEL) ||
 		     fault_set(why, FAULT_OPERATOR, "%s cannot be compressed", name);
 		buffer_add(to, BLOCK_MARK);
 		buffer_add_u32le(to, number);
@@ -76,7 +76,7 @@ static bool recover_block(const struct seal_key *key, struct bytes stored, struc
 	place = bytes_sub(buffer_bytes(content), (size_t)*number_r * CHUNK_BLOCK, CHUNK_BLOCK);
 	ok = place.n > 0 && CRYPTO_memcmp(tag.p, tag_of_block(key, *number_r, frame, &scratch).p, tag.n) == 0;
 	buffer_clear(&scratch);
-	if ((ok = ok && body_decompress(frame, place.n, &scratch)))
+	if ((ok = ok && decompress_frames(frame, place.n, &scratch)))
 		memcpy(content->p + (size_t)*number_r * CHUNK_BLOCK, scratch.p, scratch.n);
 	buffer_fini(&scratch);
 	return ok;

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "alloc.h"
-#include "compressed_body.h"
+#include "compression.h"
 #include "cursor.h"
 #include "file.h"
 #include "salvage_out.h"
@@ -53,7 +53,7 @@ bool salvage_items_write(const char *dir, struct salvage_name name, lsn_t last, 
 		/* One at a time: all together may not fit into memory. */
 		if (items[i].full_size > 0) {
 			buffer_clear(&message);
-			o.ok = body_decompress(body, items[i].full_size, &message) ||
+			o.ok = decompress_frames(body, items[i].full_size, &message) ||
 			       fault_set(why, FAULT_OPERATOR, "%s: the message of entry %llu cannot be decompressed",
 			                 dir, (unsigned long long)items[i].lsn);
 			body = buffer_bytes(&message);

@@ -7,7 +7,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "compact_private.h"
-#include "compressed_body.h"
+#include "compression.h"
 #include "file.h"
 #include "index.h"
 #include "pack_cache.h"
@@ -63,7 +63,7 @@ void store_set_pack_cache(uint64_t bytes, bool drains)
 void store_shrink_pack_cache(uint64_t now_ms)
 {
 	pack_cache_shrink(now_ms);
-	body_free_spare_contexts();
+	compression_free_spares();
 }
 
 uint64_t compact_meta(struct store *s, const char *key)

@@ -14,7 +14,7 @@
 #define MAX_FRAGMENTS 4
 /* The cost of reading a message and a group of terms, in reads of a slice. */
 #define MESSAGE_COST 16
-#define GROUP_COST 2
+#define GROUP_COST 4
 
 enum hit_verdict { HIT_NONE, HIT_POSSIBLE, HIT_CERTAIN };
 

@@ -1,13 +1,15 @@
 /* term_groups.c - encoding, decoding and searching groups of terms.
  *
  * A group is the text of its terms, each with TERM_END, and then their postings. A posting is a variable-length number:
- * twice the count of messages that are skipped since the term's previous one, plus 1 if it is the term's last. */
+ * twice the count of messages that are skipped since the term's previous one, plus 1 if it is the term's last.
+ * A group is compressed on its own, so a search decompresses only those that it reads. */
 #include "term_groups.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "alloc.h"
+#include "compression.h"
 #include "cursor.h"
 #include "mime_loose.h"
 
@@ -17,6 +19,11 @@
 /* Fewer terms are read as quickly as their filters, so they get none. */
 #define MIN_FILTERED_BYTES (32u << 10)
 #define MAX_POSTING_BYTES 5
+#define COMPRESSED_FLAG 0x80 /* in the byte with the field */
+#define GROUP_ZSTD_LEVEL 1
+#define MIN_COMPRESSED_BYTES 512
+/* A group that would shrink more is stored as it is, so that a block's size bounds the memory for decoding it. */
+#define MAX_COMPRESSION_RATIO 4
 
 /* For each term of a set, the positions of the messages that have it. */
 struct inverted_terms {
@@ -83,9 +90,28 @@ static struct bytes simplified_terms(struct bytes text, struct buffer *scratch)
 	return buffer_bytes(scratch);
 }
 
+/* Append the size of CONTENT and its frame to TO. False: that is not suitable, and TO is unchanged. */
+static bool add_compressed_group(struct buffer *to, struct bytes content)
+{
+	const size_t start = to->n;
+
+	if (content.n < MIN_COMPRESSED_BYTES)
+		return false;
+	buffer_add_varint(to, content.n);
+	if (compress_frame(to, content, GROUP_ZSTD_LEVEL)) {
+		const size_t stored = to->n - start;
+
+		if (stored < content.n && content.n <= MAX_COMPRESSION_RATIO * stored)
+			return true;
+	}
+	to->n = start;
+	return false;
+}
+
 static void end_group(struct groups_encoder *g, enum term_field field)
 {
-	uint8_t width = 0;
+	const size_t start = g->groups.n, text_size = g->text.n;
+	uint8_t width = 0, flags = 0;
 
 	if (g->text.n == 0)
 		return;
@@ -93,12 +119,15 @@ static void end_group(struct groups_encoder *g, enum term_field field)
 		filter_add_text(g->maker, simplified_terms(buffer_bytes(&g->text), &g->simplified));
 		width = filter_finish(g->maker, (uint8_t)g->shape.count, 1, &g->filters);
 	}
-	buffer_add_u8(&g->directory, (uint8_t)field);
+	buffer_add(&g->text, buffer_bytes(&g->postings));
+	if (add_compressed_group(&g->groups, buffer_bytes(&g->text)))
+		flags = COMPRESSED_FLAG;
+	else
+		buffer_add(&g->groups, buffer_bytes(&g->text));
+	buffer_add_u8(&g->directory, (uint8_t)(field | flags));
 	buffer_add_u8(&g->directory, width);
-	buffer_add_u16le(&g->directory, (uint16_t)g->text.n);
-	buffer_add_u32le(&g->directory, (uint32_t)(g->text.n + g->postings.n));
-	buffer_add(&g->groups, buffer_bytes(&g->text));
-	buffer_add(&g->groups, buffer_bytes(&g->postings));
+	buffer_add_u16le(&g->directory, (uint16_t)text_size);
+	buffer_add_u32le(&g->directory, (uint32_t)(g->groups.n - start));
 	buffer_clear(&g->text);
 	buffer_clear(&g->postings);
 	g->shape.count++;
@@ -174,9 +203,11 @@ static bool read_group_item(struct cursor *c, struct term_group *g)
 		return false;
 	if (!cursor_u16le(c, &text_size) || !cursor_u32le(c, &g->size))
 		return false;
+	g->is_compressed = (field & COMPRESSED_FLAG) != 0;
+	field &= (uint8_t)~COMPRESSED_FLAG;
 	g->field = field;
 	g->text_size = text_size;
-	return field < TERM_FIELDS && text_size <= g->size;
+	return field < TERM_FIELDS && (g->is_compressed || text_size <= g->size);
 }
 
 bool groups_read_directory(const struct groups_shape *s, struct bytes directory, struct term_group *groups)
@@ -196,6 +227,35 @@ bool groups_read_directory(const struct groups_shape *s, struct bytes directory,
 		bytes += g->size;
 	}
 	return width == s->width && bytes == s->bytes;
+}
+
+/* Append the text and the postings of G to TO. False: STORED is malformed. */
+static bool expand_group(const struct term_group *g, struct bytes stored, struct buffer *to)
+{
+	struct cursor c = cursor_of(stored);
+	uint64_t size;
+
+	if (!g->is_compressed) {
+		buffer_add(to, stored);
+		return true;
+	}
+	if (!cursor_varint(&c, &size) || size < g->text_size || size > MAX_COMPRESSION_RATIO * (uint64_t)stored.n)
+		return false;
+	return decompress_frames(cursor_rest(&c), size, to);
+}
+
+/* Expand the COUNT GROUPS from STORED to TO, and locate them there. */
+static bool expand_groups(struct term_group *groups, size_t count, struct bytes stored, struct buffer *to)
+{
+	for (struct term_group *g = groups; g < groups + count; g++) {
+		const size_t start = to->n;
+
+		if (!expand_group(g, bytes_sub(stored, g->at, g->size), to))
+			return false;
+		g->at = (uint32_t)start;
+		g->size = (uint32_t)(to->n - start);
+	}
+	return true;
 }
 
 /* Reads the postings of a group, one term after the other. */
@@ -311,10 +371,14 @@ bool groups_decode(const struct groups_shape *s, struct bytes encoded, struct en
 	struct term_group *groups = must_calloc(s->count, sizeof(*groups));
 	struct groups_decoder d = { set, set->entries + set->count - count, count,
 		                    must_calloc(count, sizeof(*d.positions)), set->terms.count == 0 };
+	struct buffer expanded = { 0 };
 	bool ok = groups_read_directory(s, encoded, groups);
 
 	if (ok)
-		ok = decode_groups(&d, groups, s->count, bytes_from(encoded, encoded.n - s->bytes));
+		ok = expand_groups(groups, s->count, bytes_from(encoded, encoded.n - s->bytes), &expanded);
+	if (ok)
+		ok = decode_groups(&d, groups, s->count, buffer_bytes(&expanded));
+	buffer_fini(&expanded);
 	free(d.positions);
 	free(groups);
 	return ok;
@@ -333,8 +397,8 @@ static size_t read_postings_at(struct posting_reader *r, struct bytes *text, siz
 	return n;
 }
 
-bool group_search(const struct term_group *g, struct bytes bytes, struct bytes string, bool is_loose, bool *has_it,
-                  size_t count)
+static bool search_expanded_group(const struct term_group *g, struct bytes bytes, struct bytes string, bool is_loose,
+                                  bool *has_it, size_t count)
 {
 	struct posting_reader r = postings_of(g, bytes, NULL, count);
 	struct bytes text = bytes_sub(bytes, 0, g->text_size);
@@ -355,5 +419,17 @@ bool group_search(const struct term_group *g, struct bytes bytes, struct bytes s
 	}
 	free(r.positions);
 	buffer_fini(&scratch);
+	return ok;
+}
+
+bool group_search(const struct term_group *g, struct bytes bytes, struct bytes string, bool is_loose, bool *has_it,
+                  size_t count)
+{
+	struct buffer expanded = { 0 };
+	bool ok = expand_group(g, bytes, &expanded);
+
+	if (ok)
+		ok = search_expanded_group(g, buffer_bytes(&expanded), string, is_loose, has_it, count);
+	buffer_fini(&expanded);
 	return ok;
 }

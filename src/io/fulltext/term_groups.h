@@ -18,9 +18,10 @@ struct groups_shape {
 struct term_group {
 	enum term_field field;
 	uint8_t seed, width;
+	bool is_compressed;
 	uint32_t filter_at; /* within a slice */
-	uint32_t at, size;  /* within the bytes of all groups */
-	uint32_t text_size;
+	uint32_t at, size;  /* within the stored bytes of all groups */
+	uint32_t text_size; /* before any compression */
 };
 
 /* Append the directory, the filters and the groups for COUNT ENTRIES of SET to TO. */
@@ -31,8 +32,8 @@ bool groups_read_directory(const struct groups_shape *s, struct bytes directory,
 /* Give the last COUNT entries of SET their terms from ENCODED, which groups_encode() has written. False: it is
  * malformed. */
 bool groups_decode(const struct groups_shape *s, struct bytes encoded, struct entry_set *set, size_t count);
-/* Set HAS_IT for each of the block's COUNT messages that has a term in G which contains STRING. BYTES is that group.
- * With IS_LOOSE, the terms are simplified first (mime_loose.h). False: it is malformed. */
+/* Set HAS_IT for each of the block's COUNT messages that has a term in G which contains STRING. BYTES is that group as
+ * it is stored. With IS_LOOSE, the terms are simplified first (mime_loose.h). False: it is malformed. */
 bool group_search(const struct term_group *g, struct bytes bytes, struct bytes string, bool is_loose, bool *has_it,
                   size_t count);
 

@@ -13,6 +13,7 @@
 #include <cmocka.h>
 
 #include "buffer.h"
+#include "compression.h"
 #include "file.h"
 #include "fulltext.h"
 #include "fulltext_private.h"
@@ -435,7 +436,7 @@ static void deferred_messages_get_their_index_later(void **state)
 	assert_true(fulltext_begin(f) && fulltext_add(f, 2, &without));
 	assert_true(fulltext_list_deferred(f, 2, 2, TEXTS - 1, uids, &count) && count == TEXTS - 2);
 	for (size_t i = 0; i < count; i++) {
-		add_to_set(&with, uids[i], BYTES_NONE, random_letters(&text, 12000, 20));
+		add_to_set(&with, uids[i], BYTES_NONE, random_letters(&text, 20000, 20));
 		memcpy(keys[i], text.p, 20);
 	}
 	assert_true(fulltext_replace(f, 2, &with));
@@ -528,6 +529,58 @@ static void removed_words_leave_no_trace_after_a_scrub(void **state)
 	assert_true(files_contain(kept) && !files_contain(secret));
 	fulltext_reader_close(&r);
 	fulltext_close(&f);
+}
+
+/* Whether WORD is in any zstd frame among the pieces, which a search of the files would miss. */
+static bool frames_contain(struct fulltext *f, struct bytes word)
+{
+	const struct bytes magic = BYTES_LIT("\x28\xb5\x2f\xfd");
+	struct buffer pieces = { 0 }, content = { 0 };
+	sqlite3_stmt *s;
+	bool has_word;
+
+	assert_int_equal(sqlite3_prepare_v2(f->db, "SELECT bits FROM piece ORDER BY id", -1, &s, NULL), SQLITE_OK);
+	while (sqlite3_step(s) == SQLITE_ROW)
+		buffer_add(&pieces, bytes_make(sqlite3_column_blob(s, 0), (size_t)sqlite3_column_bytes(s, 0)));
+	assert_int_equal(sqlite3_finalize(s), SQLITE_OK);
+	for (struct bytes rest = buffer_bytes(&pieces); rest.n > 0; rest = bytes_from(rest, 1)) {
+		rest = bytes_from(rest, bytes_search(rest, magic));
+		(void)decompress_stream(rest, SIZE_MAX, &content); /* it fails behind the frame */
+	}
+	has_word = bytes_search(buffer_bytes(&content), word) < content.n;
+	buffer_fini(&pieces);
+	buffer_fini(&content);
+	return has_word;
+}
+
+static void compressed_groups_are_searched_and_lose_removed_words(void **state)
+{
+	const struct bytes secret = BYTES_LIT("secret123"), kept = BYTES_LIT("remains123");
+	const struct fulltext_range all = { 1, 1, UINT32_MAX };
+	bool is_gone[TEXTS + 1] = { [7] = true };
+	struct fulltext *f = open_it();
+	struct fulltext_reader *r = open_reader();
+	struct buffer text = { 0 };
+	struct fulltext_hits hits;
+
+	(void)state;
+	assert_true(fulltext_begin(f));
+	for (uint32_t uid = 1; uid <= TEXTS; uid++) {
+		(void)random_letters(&text, 2000, 12);
+		buffer_add_u8(&text, ' ');
+		buffer_add(&text, is_gone[uid] ? secret : kept);
+		add(f, 1, uid, BYTES_NONE, buffer_bytes(&text));
+	}
+	end(f, true);
+	assert_true(frames_contain(f, secret));
+	hits = find(r, all, in_body(secret));
+	assert_true(hits.count == 1 && is_certain(&hits, 7));
+	fulltext_hits_fini(&hits);
+	(void)prune(f, 1, false, is_gone);
+	assert_true(frames_contain(f, kept) && !frames_contain(f, secret));
+	fulltext_reader_close(&r);
+	fulltext_close(&f);
+	buffer_fini(&text);
 }
 
 static bool lets_pass(struct bytes text, uint8_t filter_seed, struct bytes key)
@@ -872,6 +925,8 @@ int main(void)
 		                                remove_dir),
 		cmocka_unit_test(a_string_is_found_between_broken_characters),
 		cmocka_unit_test_setup_teardown(removed_words_leave_no_trace_after_a_scrub, make_dir, remove_dir),
+		cmocka_unit_test_setup_teardown(compressed_groups_are_searched_and_lose_removed_words, make_dir,
+		                                remove_dir),
 		cmocka_unit_test_setup_teardown(pieces_of_another_block_are_noticed, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(a_file_of_another_version_is_outdated, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(blocks_of_format_5_are_searched_and_merged, make_dir, remove_dir),

@@ -17,6 +17,16 @@ def write_cli_conf(m):
     write_admin_config(m.dir + "/cli.conf", m.mupdate_port)
 
 
+def report_of(printed):
+    """The report without its decisions, which repeat the failures, and without the progress."""
+    return re.sub(r"(?m)^so far: .*\n", "", printed).partition("\nTo decide:\n")[0]
+
+
+def decisions_of(printed):
+    lines = printed.partition("\nTo decide:\n")[2].splitlines()
+    return [line for line in lines if "so far: " not in line and not line.startswith("roost import: ")]
+
+
 @pytest.fixture(scope="module")
 def cluster():
     m = Murder(limits={"maxmessagesize": "10M"}, site=False).start()

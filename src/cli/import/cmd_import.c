@@ -2,7 +2,7 @@
 #include <signal.h>
 #include <stdio.h>
 
-#include "import_private.h"
+#include "import_output.h"
 
 #include "command.h"
 #include "quantity.h"
@@ -14,20 +14,32 @@ static bool parse_max_wait(const char *text, uint64_t *ms_r)
 	return quantity_parse_cyrus(bytes_of(text), QUANTITY_MS, 1000, ms_r) && *ms_r <= MAX_WAIT_LIMIT_MS;
 }
 
+static int run_and_report(struct import_job *j)
+{
+	struct fault why;
+	int status;
+	bool ok;
+
+	import_output_begin(j);
+	ok = import_job_run(j, &why);
+	import_output_flush();
+	if (ok)
+		status = import_report_end(j) ? 0 : 1;
+	else
+		status = command_failed(&why);
+	import_output_end();
+	return status;
+}
+
 static int run_import(const struct args *a)
 {
 	struct import_job j = { .arena.is_secret = true, .pace_lock = PTHREAD_MUTEX_INITIALIZER };
 	struct fault why;
-	int status = 0;
+	int status;
 
 	(void)signal(SIGPIPE, SIG_IGN);
 	(void)setvbuf(stdout, NULL, _IOLBF, 0);
-	if (!import_options_read(&j, a, &why))
-		status = command_refused(&why);
-	else if (!import_job_run(&j, &why))
-		status = command_failed(&why);
-	if (status == 0 && !import_report_end(&j))
-		status = 1;
+	status = import_options_read(&j, a, &why) ? run_and_report(&j) : command_refused(&why);
 	import_job_fini(&j);
 	return status;
 }

@@ -21,7 +21,7 @@ static void note_cause(struct import_user *u, const struct import_folder *f, enu
                        const char *remedy)
 {
 	if (strcmp(f->source, f->target) != 0 && (atomic_fetch_or(&u->job->noted_causes, cause) & cause) == 0)
-		import_note(
+		import_decision(
 			u, f,
 			"is called %s here, and such names of all users change in the same way, so that clients download those folders again; %s",
 			import_names_in_utf8(u, f->target), remedy);

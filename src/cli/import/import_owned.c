@@ -170,7 +170,7 @@ static bool store_imported_rules(void *arg, struct registry_txn *t, struct fault
 static void note_unsupported_rule(struct import_user *u, const char *rule, struct rules_support support)
 {
 	if (support.problem_code != NULL)
-		import_note(u, NULL, "%s is imported, but is not in force: %s", rule, support.problem.what);
+		import_decision(u, NULL, "%s is imported, but is not in force: %s", rule, support.problem.what);
 }
 
 /* forwarding_from_record() trusts its input, and would drop what it cannot hold. ADDRESSES may be NULL. */
@@ -215,7 +215,7 @@ static bool import_rules(struct account_import *x, json_t *record, struct bytes 
 	if (!registry_remote_once(config, store_imported_rules, &r, &u->why))
 		return false;
 	if (r.pause != NULL)
-		import_note(u, NULL, "the imported reply or forwarding is paused, because %s", r.pause);
+		import_decision(u, NULL, "the imported reply or forwarding is paused, because %s", r.pause);
 	if (r.vacation.is_enabled)
 		note_unsupported_rule(u, "the out-of-office reply", rules_support_vacation(config, u->name, r.server));
 	if (r.forwarding.count > 0)

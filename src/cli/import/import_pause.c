@@ -50,7 +50,7 @@ bool import_back_off(struct import_user *u, struct fault *why)
 		why->kind = FAULT_LIMIT;
 		return fault_context(why, "the source asks for a longer pause than --max-wait");
 	}
-	import_note(u, NULL, "waiting %.1f s: %s", (double)ms / 1000, why->what);
+	import_note_delay(u, "waiting %.1f s: %s", (double)ms / 1000, why->what);
 	pause_user(u, ms);
 	u->waited_ms += ms;
 	l->pause = IMPORT_NO_PAUSE;

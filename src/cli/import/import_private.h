@@ -317,6 +317,13 @@ const char *import_secret(struct arena *a, const char *path, struct fault *why);
 void import_note(const struct import_user *u, const struct import_folder *f, const char *fmt, ...)
 	__attribute__((format(printf, 3, 4)));
 void import_problem(struct import_user *u, const struct import_folder *f);
+/* A line that needs the operator's decision, and should name the choices. The report ends with these lines, each of
+ * them once, and repeats the problems there. It does not make the user incomplete. The second form has no user. */
+void import_decision(const struct import_user *u, const struct import_folder *f, const char *fmt, ...)
+	__attribute__((format(printf, 3, 4)));
+void import_job_decision(const struct import_job *j, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+/* A note on why the work pauses. Like a problem, it is shown with the progress. */
+void import_note_delay(const struct import_user *u, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 /* While checking: Roost lacks an item of the source, or has it in another form. After the switch that is only a note.
  */
 void import_difference(struct import_user *u, const struct import_folder *f, const char *fmt, ...)
@@ -327,6 +334,8 @@ void import_unread_setting(struct import_user *u, const struct import_folder *f,
 /* The keys of NAMES as a sorted list, which is cut if it is long. */
 const char *import_report_names(struct arena *a, const struct map *names);
 void import_report_user(const struct import_user *u);
+/* The run has no more lines for this user. */
+void import_report_last_line(const struct import_user *u);
 void import_report_progress(const struct import_job *j);
 /* Whether all users are complete. */
 bool import_report_end(const struct import_job *j);

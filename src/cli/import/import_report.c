@@ -1,18 +1,25 @@
-/* import_report.c - what the import prints. A line is written at once, so threads do not mix and a kill loses none. */
+/* import_report.c - the lines of the import's report. import_output.c puts them in order. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "import_private.h"
+#include "import_output.h"
 
 #include "differences.h"
 #include "order.h"
 
 #define MAX_LISTED_NAMES 50
+#define MAX_REPEATED_FAILURES 5 /* of one user, among the decisions */
+
+static void replace_control_characters(struct buffer *line)
+{
+	for (size_t i = 0; i < line->n; i++)
+		line->p[i] = line->p[i] < ' ' || line->p[i] == 0x7f ? '?' : line->p[i];
+}
 
 /* LABEL may be empty. IS_FINDING: the line makes the user incomplete. */
 static void report_line(const struct import_user *u, const struct import_folder *f, const char *label, bool is_finding,
-                        struct bytes text)
+                        enum import_line kind, struct bytes text)
 {
 	struct buffer line = { 0 };
 	size_t subject;
@@ -22,26 +29,65 @@ static void report_line(const struct import_user *u, const struct import_folder 
 		buffer_addf(&line, ": %s", f->shown);
 	subject = line.n;
 	buffer_addf(&line, ": %s%.*s", u->job->out != NULL ? "" : label, BYTES_FMT(text));
-	for (size_t i = 0; i < line.n; i++)
-		line.p[i] = line.p[i] < ' ' || line.p[i] == 0x7f ? '?' : line.p[i];
+	replace_control_characters(&line);
 	if (u->job->out == NULL)
-		(void)printf("%.*s\n", BYTES_FMT(buffer_bytes(&line)));
+		import_output_add(u->account, kind, buffer_bytes(&line));
 	else if (is_finding)
 		differences_add(u->job->out, bytes_make(line.p, subject), "%.*s",
 		                BYTES_FMT(bytes_from(buffer_bytes(&line), subject + 2)));
 	buffer_fini(&line);
 }
 
-void import_note(const struct import_user *u, const struct import_folder *f, const char *fmt, ...)
+__attribute__((format(printf, 4, 0))) static void report_remark(const struct import_user *u,
+                                                                const struct import_folder *f, enum import_line kind,
+                                                                const char *fmt, va_list ap)
 {
 	struct buffer text = { 0 };
+
+	buffer_vaddf(&text, fmt, ap);
+	report_line(u, f, "", false, kind, buffer_bytes(&text));
+	buffer_fini(&text);
+}
+
+void import_note(const struct import_user *u, const struct import_folder *f, const char *fmt, ...)
+{
 	va_list ap;
 
 	va_start(ap, fmt);
-	buffer_vaddf(&text, fmt, ap);
+	report_remark(u, f, IMPORT_LINE_NOTE, fmt, ap);
 	va_end(ap);
-	report_line(u, f, "", false, buffer_bytes(&text));
-	buffer_fini(&text);
+}
+
+void import_note_delay(const struct import_user *u, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	report_remark(u, NULL, IMPORT_LINE_URGENT, fmt, ap);
+	va_end(ap);
+}
+
+void import_decision(const struct import_user *u, const struct import_folder *f, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	report_remark(u, f, IMPORT_LINE_DECISION, fmt, ap);
+	va_end(ap);
+}
+
+void import_job_decision(const struct import_job *j, const char *fmt, ...)
+{
+	struct buffer line = { 0 };
+	va_list ap;
+
+	va_start(ap, fmt);
+	buffer_vaddf(&line, fmt, ap);
+	va_end(ap);
+	replace_control_characters(&line);
+	if (j->out == NULL)
+		import_output_add(NULL, IMPORT_LINE_DECISION, buffer_bytes(&line));
+	buffer_fini(&line);
 }
 
 void import_difference(struct import_user *u, const struct import_folder *f, const char *fmt, ...)
@@ -53,7 +99,8 @@ void import_difference(struct import_user *u, const struct import_folder *f, con
 	va_start(ap, fmt);
 	buffer_vaddf(&text, fmt, ap);
 	va_end(ap);
-	report_line(u, f, counts ? "DIFFERS: " : "changed since the switch: ", counts, buffer_bytes(&text));
+	report_line(u, f, counts ? "DIFFERS: " : "changed since the switch: ", counts, IMPORT_LINE_NOTE,
+	            buffer_bytes(&text));
 	import_count(u, IMPORT_DIFFERENCES, counts);
 	buffer_fini(&text);
 }
@@ -67,8 +114,13 @@ void import_count(struct import_user *u, enum import_count what, uint64_t n)
 
 void import_problem(struct import_user *u, const struct import_folder *f)
 {
-	report_line(u, f, "FAILED: ", true, bytes_of(u->why.what));
+	report_line(u, f, "FAILED: ", true, IMPORT_LINE_URGENT, bytes_of(u->why.what));
 	import_count(u, IMPORT_PROBLEMS, 1);
+	/* The lower case keeps the number of lines with FAILED equal to the number of failures. */
+	if (u->account->counts[IMPORT_PROBLEMS] <= MAX_REPEATED_FAILURES)
+		import_decision(u, f, "failed: %s", u->why.what);
+	else
+		import_decision(u, NULL, "has more failures, which are listed above");
 }
 
 void import_unread_setting(struct import_user *u, const struct import_folder *f, const char *command)
@@ -133,8 +185,15 @@ void import_report_user(const struct import_user *u)
 	arena_fini(&a);
 }
 
+void import_report_last_line(const struct import_user *u)
+{
+	if (u->job->out == NULL)
+		import_output_finish_user(u->account);
+}
+
 void import_report_progress(const struct import_job *j)
 {
+	import_output_show_urgent();
 	print_job_counts(stderr, j, j->done, "so far");
 }
 
@@ -148,19 +207,25 @@ static const char *advice_for_incomplete(const struct import_job *j)
 
 bool import_report_end(const struct import_job *j)
 {
-	size_t complete = 0;
+	struct arena arena = { 0 };
+	struct bytes *names = arena_array(&arena, j->account_count + 1, sizeof(*names));
+	struct map unswitched = { 0 };
+	size_t count = 0;
 
-	for (size_t i = 0; i < j->account_count; i++) {
-		const struct import_account *a = &j->accounts[i];
-
-		if (a->is_complete)
-			complete++;
-		else
-			(void)printf("incomplete%s: %s\n",
-			             j->task == IMPORT_SWITCH && !a->is_switched ? ", and not switched" : "", a->shown);
+	for (const struct import_account *a = j->accounts; a < j->accounts + j->account_count; a++) {
+		if (!a->is_complete)
+			names[count++] = bytes_of(a->shown);
+		if (j->task == IMPORT_SWITCH && !a->is_switched)
+			(void)map_put(&unswitched, bytes_of(a->shown), &unswitched);
 	}
-	print_job_counts(stdout, j, complete, "complete");
-	if (complete < j->account_count)
+	qsort(names, count, sizeof(*names), order_bytes);
+	for (size_t i = 0; i < count; i++)
+		(void)printf("incomplete%s: %.*s\n", map_get(&unswitched, names[i]) != NULL ? ", and not switched" : "",
+		             BYTES_FMT(names[i]));
+	print_job_counts(stdout, j, j->account_count - count, "complete");
+	if (count > 0)
 		(void)fprintf(stderr, "roost import: %s\n", advice_for_incomplete(j));
-	return complete == j->account_count;
+	map_fini(&unswitched);
+	arena_fini(&arena);
+	return count == 0;
 }

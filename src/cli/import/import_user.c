@@ -132,7 +132,7 @@ static bool import_with_retries(struct import_user *u, import_work_fn *work)
 		/* The next attempt checks the same messages. */
 		import_count(u, IMPORT_CHECKED, -u->counts[IMPORT_CHECKED]);
 		import_count(u, IMPORT_CHECKED_BYTES, -u->counts[IMPORT_CHECKED_BYTES]);
-		import_note(u, NULL, "trying again: %s", u->why.what);
+		import_note_delay(u, "trying again: %s", u->why.what);
 		(void)poll(NULL, 0, FIRST_PAUSE_MS << (attempt - 1));
 	}
 }
@@ -183,6 +183,8 @@ static void conclude(struct import_user *u)
 		import_problem(u, NULL);
 	account->is_complete = is_complete && account->counts[IMPORT_PROBLEMS] == 0;
 	u->job->done += account->share == NULL;
+	if (u->job->task != IMPORT_SWITCH || u->job->is_checking || (!account->is_complete && !u->job->forces))
+		import_report_last_line(u);
 }
 
 static void end_user(struct import_user *u)
@@ -205,7 +207,7 @@ void import_user_run(struct import_job *j, struct import_account *account)
 	bool ok;
 
 	if (warning != NULL && (j->task == IMPORT_CHECK || !j->is_checking))
-		import_note(&u, NULL, "note: %s", warning);
+		import_decision(&u, NULL, "note: %s", warning);
 	ok = begin_and_work(&u, import_own_data) && import_switch_note_name(&u);
 	if (!ok)
 		import_problem(&u, NULL);

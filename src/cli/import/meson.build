@@ -12,6 +12,7 @@ layer_sources += files(
   'import_name_changes.c',
   'import_names.c',
   'import_options.c',
+  'import_output.c',
   'import_owned.c',
   'import_owned_check.c',
   'import_pass.c',

@@ -7,7 +7,7 @@ import pytest
 
 import imap_source
 from imap_source import SECRET, Folder, Source, mail
-from importing import Importer, cluster  # noqa: F401
+from importing import Importer, cluster, report_of  # noqa: F401
 from roost import wait_for
 
 MICROSOFT = "BAD Request is throttled. Suggested Backoff Time: 60 milliseconds"
@@ -99,7 +99,7 @@ def test_the_notice_of_exchange_is_no_message(site):
     site.inbox.bodies[6] = b'From: "Microsoft Exchange Server"\r\nSubject: Fehler beim Abruf mit IMAP4: 6\r\n\r\n'
     site.inbox.bodies[8] = b"Received: by mx\r\nFrom: a@example.com\r\n" + subject + b"\r\nWhat does this mean?\r\n"
     out = site.run(status=1)
-    assert out.count("Exchange cannot convert") == 2 and ": 4 copied" in out
+    assert report_of(out).count("Exchange cannot convert") == 2 and ": 4 copied" in out
     assert list(site.bodies()) == [2, 8, 10, 12]
 
 

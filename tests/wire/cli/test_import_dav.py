@@ -7,7 +7,7 @@ import pytest
 
 import dav
 from imap_source import SECRET, Source, mail
-from importing import Importer, write_cli_conf
+from importing import Importer, report_of, write_cli_conf
 from roost import PASSWORD
 
 
@@ -208,7 +208,7 @@ def test_a_server_that_ignores_the_login_gives_no_user_the_home_of_another(site,
     site.relay.alter = lambda *_: (207, {}, principal)
     for name in bob.name, "second":
         (tmp_path / name).write_bytes((tmp_path / "box").read_bytes())
-    assert site.run("--mbox", tmp_path / "%u", *site.words[2:], "--at-once", "1", status=1).count("not this user's") == 2
+    assert report_of(site.run("--mbox", tmp_path / "%u", *site.words[2:], "--at-once", "1", status=1)).count("not this user's") == 2
 
 
 def test_sharing_is_named(site, dav_cluster, ann, bob, new_dav_user):

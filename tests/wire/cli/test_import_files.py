@@ -11,7 +11,7 @@ import pytest
 
 import pop3
 from imap_source import mail
-from importing import Importer, cluster  # noqa: F401
+from importing import Importer, cluster, report_of  # noqa: F401
 from roost import wait_for
 
 WHEN, DATE = 1296705906, "3-Feb-2011 04:05:06 +0000"
@@ -210,7 +210,7 @@ def test_links_never_lead_out_of_the_tree(site, tmp_path):
     for link, target in ("cur/2", "cur/1"), (".Linked", "."), (".Half/cur", "cur"), ("dovecot-keywords", "list"), ("sieve/a.sieve", "list"):
         (site.root / link).symlink_to(other / target)
     out = site.maildir(status=1)
-    assert out.count("symbolic links are not followed") == 5 and site.flags() == {1: "own"} and site.folders() == {"INBOX"}
+    assert report_of(out).count("symbolic links are not followed") == 5 and site.flags() == {1: "own"} and site.folders() == {"INBOX"}
     home = tmp_path / "home" / site.user
     write(home, {"boxes/Own": entry("own")})
     (home / "boxes/Linked").symlink_to(other / "box")

@@ -10,7 +10,7 @@ import pytest
 
 import released
 from imap_source import SECRET, Folder, Source, mail
-from importing import Importer, write_cli_conf
+from importing import Importer, report_of, write_cli_conf
 from issuer import Authority
 from managesieve import ManageSieve
 from roost import PASSWORD, Murder
@@ -148,7 +148,7 @@ def test_a_released_backend_receives_scripts_and_refuses_changes(tmp_path):
         site.copy()
         before = site.scripts()
         site.write({f"sieve/{name}.sieve": "stop;" for name in "abcdef"})
-        assert site.copy(status=1).count("earlier version of Roost") == 1
+        assert report_of(site.copy(status=1)).count("earlier version of Roost") == 1
         assert "a*" in before and site.scripts() == {**before, "f": "stop;"}
     finally:
         m.stop()
@@ -172,7 +172,7 @@ def test_links_in_the_home_are_not_followed(site):
     site.write({"sieve/own.sieve": "stop;"})
     (site.home / "sieve/linked.sieve").symlink_to("../../other/sieve/secret.sieve")
     (site.home / ".dovecot.sieve").symlink_to("../other/secret")
-    assert site.copy(status=1).count("not followed") == 2 and site.scripts() == {"own": "stop;"}
+    assert report_of(site.copy(status=1)).count("not followed") == 2 and site.scripts() == {"own": "stop;"}
 
 
 def test_the_check_names_each_difference_and_changes_nothing(site):

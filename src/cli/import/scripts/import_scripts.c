@@ -312,8 +312,8 @@ static bool read_scripts_of_source(struct script_run *r)
 		                                     : "Sieve scripts were not read (give --sieve or --no-sieve)");
 		import_problem(u, NULL);
 	} else if (is_news) {
-		import_note(u, NULL, "note: Sieve scripts are not imported (give --sieve or --no-sieve): %s",
-		            u->why.what);
+		import_decision(u, NULL, "note: Sieve scripts are not imported (give --sieve or --no-sieve): %s",
+		                u->why.what);
 	}
 	return false;
 }

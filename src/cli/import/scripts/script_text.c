@@ -73,10 +73,11 @@ static void note_variable_folder(void *arg, unsigned line, struct bytes name)
 	struct name_notes *n = arg;
 
 	if (needs_name_note(n, name))
-		import_note(n->user, NULL,
-		            "Sieve script %s: line %u: check the folder %.*s, because the values of variables are not "
-		            "translated",
-		            n->script, line, BYTES_FMT(name));
+		import_decision(
+			n->user, NULL,
+			"Sieve script %s: line %u: check the folder %.*s, because the values of variables are not "
+			"translated",
+			n->script, line, BYTES_FMT(name));
 }
 
 static const char *note_translated_folder(void *arg, const char *name)
@@ -128,8 +129,8 @@ static const struct sieve_script *compile_listed_script(void *arg, struct bytes 
 	if (!is_global && s == NULL)
 		return NULL;
 	if (is_global && !t->user->folders[0].is_here)
-		import_note(t->user, NULL, "Sieve script %s: needs the global script %.*s, which is not imported",
-		            t->source->active, BYTES_FMT(name));
+		import_decision(t->user, NULL, "Sieve script %s: needs the global script %.*s, which is not imported",
+		                t->source->active, BYTES_FMT(name));
 	script = sieve_compile(is_global ? BYTES_LIT("") : s->text, t->config.extensions, why);
 	arena_on_free(&t->arena, free_tried_script, script);
 	return script;

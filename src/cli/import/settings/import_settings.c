@@ -76,7 +76,7 @@ static bool collect_rights(struct import_wishes *w, const struct import_folder *
 	if (source.is_partial && !u->job->source->has_keys)
 		import_wishes_keep(w, "DELETEACL", f->target);
 	if (u->job->is_shared && f->is_new && source.entries.n == 0)
-		import_note(u, f, "is private until you grant rights with `roost acl set`");
+		import_decision(u, f, "is private until you grant rights with `roost acl set`");
 	MAP_EACH (entry, &source.entries) {
 		if (entry.key.p[0] != '-')
 			(void)map_put(grantees, entry.key, w);
@@ -104,11 +104,11 @@ static bool collect_all_rights(struct import_wishes *w)
 			ok = collect_rights(w, f, &grantees, &groups);
 	}
 	if (ok && u->job->task == IMPORT_CHECK && !u->is_shared && grantees.n > 0)
-		import_note(u, NULL, "shares folders, and should be switched together with: %s",
-		            import_report_names(&u->arena, &grantees));
+		import_decision(u, NULL, "shares folders, and should be switched together with: %s",
+		                import_report_names(&u->arena, &grantees));
 	if (ok && u->job->task == IMPORT_CHECK && !u->is_in_roost && groups.n > 0)
-		import_note(u, NULL, "needs these groups from `roost group create`, with all their members: %s",
-		            import_report_names(&u->arena, &groups));
+		import_decision(u, NULL, "needs these groups from `roost group create`, with all their members: %s",
+		                import_report_names(&u->arena, &groups));
 	map_fini(&grantees);
 	map_fini(&groups);
 	return ok;
@@ -357,15 +357,15 @@ static bool note_excess(struct import_user *u, const struct quota_numbers *sourc
 	else if (!read_quota_here(u, &q))
 		return false;
 	if (q.storage > 0 && q.used_storage >= q.storage)
-		import_note(u, NULL,
-		            "%s over quota in Roost, with %" PRIu64 " of %" PRIu64
-		            " KiB: raise it with `roost quota set`",
-		            verb, q.used_storage, q.storage);
+		import_decision(u, NULL,
+		                "%s over quota in Roost, with %" PRIu64 " of %" PRIu64
+		                " KiB: raise it with `roost quota set`",
+		                verb, q.used_storage, q.storage);
 	if (q.messages > 0 && q.used_messages >= q.messages)
-		import_note(u, NULL,
-		            "%s over quota in Roost, with %" PRIu64 " of %" PRIu64
-		            " messages: raise it with `roost quota set`",
-		            verb, q.used_messages, q.messages);
+		import_decision(u, NULL,
+		                "%s over quota in Roost, with %" PRIu64 " of %" PRIu64
+		                " messages: raise it with `roost quota set`",
+		                verb, q.used_messages, q.messages);
 	buffer_fini(&q.other_limits);
 	return true;
 }

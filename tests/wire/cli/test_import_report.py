@@ -1,0 +1,61 @@
+"""The report of `roost import`: its order, its decisions, and the lines of a run that is interrupted."""
+import signal
+import subprocess
+
+import pytest
+
+from imap_source import SECRET, Folder, Source
+from importing import Importer, cluster, decisions_of, report_of  # noqa: F401
+from roost import wait_for
+
+
+@pytest.fixture
+def site(cluster, tmp_path):  # noqa: F811
+    """Three users at an IMAP server. Each has one message, and that of the second cannot be read."""
+    s = Importer(cluster, tmp_path)
+    s.old, s.names = Source(), [s.user + letter for letter in "abc"]
+    s.old.users = {name: {"INBOX": Folder({1: name})} for name in s.names}
+    s.old.users[s.names[1]]["INBOX"].quirks = {1: "refused"}
+    (tmp_path / "secret").write_text(SECRET)
+    s.words = [s.old.url, *reversed(s.names), "--no-tls", "--no-sieve", "--master", "boss", "--password-file", tmp_path / "secret"]
+    yield s
+    s.old.close()
+
+
+def test_the_report_is_sorted_and_ends_with_the_decisions(site):
+    a, b, c = site.names
+    site.old.capabilities = "ACL"
+    site.old.users[c]["INBOX"].acl = f"{a} lr"
+    out = site.run(*site.words, "--check", status=1)
+    lines = report_of(out).splitlines()
+    subjects = [line.split(": ")[0] for line in lines[:-4]]
+    assert subjects == sorted(subjects) and set(subjects) == {a, b, c}
+    assert lines[-4:-1] == [f"incomplete: {name}" for name in site.names]
+    assert decisions_of(out) == [f"{c}: shares folders, and should be switched together with: {a}"]
+
+    site.old.capabilities = ""
+    out = site.run(*site.words, "--switch", status=1)
+    subjects = [line.split(": ")[0] for line in report_of(out).splitlines()[:-2]]
+    assert subjects == sorted(subjects) and report_of(out).count("FAILED") == 1
+    assert [line for line in decisions_of(out) if ": failed: " in line][0].startswith(f"{b}: INBOX: failed: UID 1")
+    assert not list(site.state.glob("report.*"))
+
+
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
+def test_an_interrupted_run_keeps_its_lines(site, number):
+    a, b, c = site.names
+    site.old.users[a]["INBOX"].quirks = {1: "silent"}
+
+    def waiting():
+        return "".join(path.read_text() for path in site.state.glob("report.*"))
+
+    with subprocess.Popen(site.argv("import", *site.words), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as p:
+        try:
+            wait_for(lambda: f"{b}: 0 copied" in waiting() and f"{c}: 1 copied" in waiting(), "the later users are done")
+            if number == signal.SIGTERM:
+                assert any(line.startswith(f"so far: {b}: INBOX: FAILED") for line in p.stderr)
+        finally:
+            p.send_signal(number)
+        kept = p.stdout.read() + waiting()
+    assert p.returncode == -number
+    assert kept.count(f"{b}: INBOX: FAILED") == 1 and kept.count(f"{c}: 1 copied") == 1

@@ -3,5 +3,7 @@
 #define ROOST_BASE_VERSION_H
 
 extern const char roost_version[];
+/* The value of User-Agent in every HTTP request. Some servers show less to a request without that field. */
+extern const char roost_user_agent[];
 
 #endif

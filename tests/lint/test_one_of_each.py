@@ -3,7 +3,7 @@ import re
 
 import pytest
 
-from project import c_files, code_of, fail_on, line_of, read
+from project import c_files, code_of, fail_on, line_of, read, tracked
 
 # What is matched in code under src/; the paths (or beginnings of paths) that may use it; and what others use instead.
 RULES = {
@@ -73,3 +73,13 @@ def test_the_frontend_has_one_link_to_backends(sources):
             for code in [code_of(text)] for m in re.finditer(pattern, code)]
     assert any(name == "src/frontend/link/fe_link.c" for name, _, _ in uses), "the link no longer matches the rule"
     fail_on([f"{name}:{line}: {word} belongs in the link; use fe_link.h" for name, line, word in uses if not name.startswith("src/frontend/link/")])
+
+
+def test_every_http_request_names_roost(sources):
+    """SOGo, for one, hides calendars from a request without User-Agent. The handles of client_curl_new() send that field."""
+    requests = [(name, line_of(text, m.start()), m[0]) for name, text in sources.items() for m in re.finditer(r' HTTP/1\.[01]\\r\\n.*?\\r\\n\\r\\n', text, re.S)]
+    assert requests, "no request matches the rule"
+    fail_on([f"{name}:{line}: send roost_user_agent, or use http_client.h" for name, line, head in requests if "User-Agent: %s" not in head])
+    for name in tracked("src/*.php", "src/*.lua"):
+        text = read(name)
+        assert len(re.findall(r"\['http' =>|curl_init\(|http\.request\b", text)) <= len(re.findall(r"(?i)user.agent\W+roost", text)), name

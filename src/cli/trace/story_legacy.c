@@ -3,6 +3,7 @@
 #include "story.h"
 
 #include "imap_admin.h"
+#include "version.h"
 
 #define MAX_UPGRADE_LINE 8192
 
@@ -12,8 +13,10 @@ static bool upgrade_to_trace(struct story_host *h, struct client_stream *http)
 	struct buffer line = { 0 };
 	bool ok;
 
-	buffer_addf(&line, "GET /trace HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\nUpgrade: roost-trace\r\n\r\n",
-	            address);
+	buffer_addf(
+		&line,
+		"GET /trace HTTP/1.1\r\nHost: %s\r\nUser-Agent: %s\r\nConnection: Upgrade\r\nUpgrade: roost-trace\r\n\r\n",
+		address, roost_user_agent);
 	ok = client_stream_write(http, buffer_bytes(&line), &h->why);
 	buffer_clear(&line);
 	ok = ok && client_stream_read_line(http, MAX_UPGRADE_LINE, &line, &h->why);

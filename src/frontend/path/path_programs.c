@@ -9,6 +9,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "path_private.h"
+#include "version.h"
 
 #define MILTER_OFFER "\0\0\0\15O\0\0\0\6\0\0\1\377\0\37\377\377" /* version 6, with all actions and options */
 #define DNS_QUERY_FOR_LOCALHOST "\0\33RP\1\0\0\1\0\0\0\0\0\0\11localhost\0\0\1\0\1"
@@ -194,8 +195,9 @@ static void check_policy_service(struct path_check *c)
 static void check_web_page(struct path_check *c)
 {
 	const size_t slash = strcspn(c->address, "/");
-	char *request = must_printf("GET %s HTTP/1.0\r\nHost: %.*s\r\n\r\n",
-	                            c->address[slash] != '\0' ? c->address + slash : "/", (int)slash, c->address);
+	char *request = must_printf("GET %s HTTP/1.0\r\nHost: %.*s\r\nUser-Agent: %s\r\n\r\n",
+	                            c->address[slash] != '\0' ? c->address + slash : "/", (int)slash, c->address,
+	                            roost_user_agent);
 	uint8_t reply[12]; /* "HTTP/1.1 200" */
 
 	c->is_listening = true; /* PHP has no port of its own here */

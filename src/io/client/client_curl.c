@@ -15,6 +15,7 @@
 #include "map.h"
 #include "net_address.h"
 #include "tls.h"
+#include "version.h"
 
 #define CA_CACHE_MAX_S 86400
 #define LIBCURL_SYMBOL(name) { #name, &libcurl.name },
@@ -131,6 +132,7 @@ CURL *client_curl_new(const struct client_curl_options *o)
 		return NULL;
 	(void)libcurl.curl_easy_setopt(curl, CURLOPT_URL, o->url);
 	(void)libcurl.curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, o->protocols);
+	(void)libcurl.curl_easy_setopt(curl, CURLOPT_USERAGENT, roost_user_agent);
 	(void)libcurl.curl_easy_setopt(curl, CURLOPT_PROXY, "");
 	(void)libcurl.curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 0L);
 	(void)libcurl.curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);

@@ -1,8 +1,8 @@
 /* http_client.h - the HTTP client. Its calls block, so they are for tools and worker threads, never for an event loop.
  *
  * A request with only a URL is a GET over http or https that uses no proxy, follows no redirect, verifies the server
- * (client_tls.h), and is limited to two minutes and 1 MiB. A client keeps its connections open between requests, and is
- * used by one thread at a time. */
+ * (client_tls.h), and is limited to two minutes and 1 MiB. Every request names Roost in User-Agent. A client keeps its
+ * connections open between requests, and is used by one thread at a time. */
 #ifndef ROOST_CLIENT_HTTP_CLIENT_H
 #define ROOST_CLIENT_HTTP_CLIENT_H
 

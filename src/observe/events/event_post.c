@@ -8,7 +8,6 @@
 #include "alloc.h"
 #include "clock.h"
 #include "http_client.h"
-#include "version.h"
 
 #define ANSWER_KEPT_BYTES 65536
 #define RETRY_AFTER_MAX_S 300
@@ -69,10 +68,9 @@ static bool is_past_end(void *arg)
 struct event_answer event_post(struct http_client *http, const struct event_receiver *to, struct bytes body,
                                const _Atomic uint64_t *end_ms)
 {
-	char *agent = must_printf("User-Agent: roost/%s", roost_version);
 	char *authorization = to->authorization != NULL ? must_printf("Authorization: %s", to->authorization) : NULL;
 	const struct http_request request = { .url = to->url,
-		                              .headers = { "Content-Type: application/json", agent, authorization },
+		                              .headers = { "Content-Type: application/json", authorization },
 		                              .tls = { .ca_file = to->ca_file, .ignores_ca_directory = true },
 		                              .is_post = true,
 		                              .body = body,
@@ -91,7 +89,6 @@ struct event_answer event_post(struct http_client *http, const struct event_rece
 		(void)fault_set(&a.why, FAULT_TRANSIENT, "%s%s", r.error,
 		                r.result == HTTP_UNTRUSTED ? ": check events_ca_file and the host's name" : "");
 	http_response_fini(&r);
-	free(agent);
 	free(authorization);
 	return a;
 }

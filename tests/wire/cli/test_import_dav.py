@@ -18,6 +18,7 @@ class Relay(http.server.BaseHTTPRequestHandler):
     def relay(self):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         self.server.requests.append((self.command, body.decode()))
+        self.server.agents.add(self.headers["User-Agent"])
         fields = {name.lower(): self.headers[name] for name in ("Depth", "Content-Type", "Authorization") if name in self.headers}
         if fields.get("authorization", "").startswith("Bearer "):
             del fields["authorization"]
@@ -42,7 +43,7 @@ def site(dav_cluster, ann, bob, tmp_path):
     write_cli_conf(dav_cluster)
     s = Importer(dav_cluster, tmp_path)
     s.relay = relay = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Relay)
-    relay.client, relay.requests, relay.alter = ann, [], lambda *_: None
+    relay.client, relay.requests, relay.agents, relay.alter = ann, [], set(), lambda *_: None
     threading.Thread(target=relay.serve_forever, args=(0.01,), daemon=True).start()
     (tmp_path / "box").write_bytes(b"From a@example.com Thu Feb  3 04:05:06 2011\n" + mail("a"))
     (tmp_path / "list").write_text(f"{ann.name} {bob.name} {PASSWORD}\n")
@@ -90,6 +91,12 @@ def test_collections_and_items_follow_the_source(site, ann, bob):
     site.copy()
     assert texts(ann, work) == texts(bob, pairs[0][1]) and settings(bob, pairs[0][1])[0] == "Office"
     assert bob.members(bob.addressbooks) == [bob.addressbook] and "DIFFERS" not in site.copy("--check")
+
+
+def test_every_request_names_roost(site, ann):
+    ann.add(dav.event())
+    site.copy()
+    assert [str(agent).partition("/")[0] for agent in site.relay.agents] == ["roost"]
 
 
 def test_changes_in_roost_are_named_by_the_check_and_undone_by_a_mirror(site, ann, bob):

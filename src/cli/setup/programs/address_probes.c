@@ -17,13 +17,14 @@
 #include "host_lookup.h"
 #include "http_get.h"
 #include "site_hosts.h"
+#include "version.h"
 #include "words.h"
 
 #define PEER_PROBE_MS 500
 #define PEER_LOOKUP_MS 4000
 #define OWN_STATUS_MS 3000
 #define OWN_PAGE_MS 300
-#define PEER_REQUEST "GET /healthz%s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
+#define PEER_REQUEST "GET /healthz%s HTTP/1.1\r\nHost: localhost\r\nUser-Agent: %s\r\nConnection: close\r\n\r\n"
 
 static const char *status_address_of(struct setup *s, const char *host)
 {
@@ -119,7 +120,8 @@ static void continue_peer_probe(struct address_peer *p, struct pollfd *f, const 
 
 void address_probe_peers(struct address_round *r, bool asks_for_trial)
 {
-	const char *request = arena_printf(&r->s->arena, PEER_REQUEST, asks_for_trial ? "?" ADMIN_THOROUGH_TRIAL : "");
+	const char *request = arena_printf(&r->s->arena, PEER_REQUEST, asks_for_trial ? "?" ADMIN_THOROUGH_TRIAL : "",
+	                                   roost_user_agent);
 	struct pollfd *fds = arena_array(&r->s->arena, r->peer_count + 1, sizeof(*fds));
 	size_t running = 0;
 	uint64_t end;

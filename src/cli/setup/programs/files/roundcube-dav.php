@@ -28,7 +28,7 @@ class roost_dav
             'method' => $method,
             'header' => ['Authorization: Basic ' . base64_encode("$this->user:$this->password"), ...$headers],
             'content' => $body,
-            'user_agent' => 'Roundcube',
+            'user_agent' => 'roost (Roundcube)',
             'timeout' => $this->timeout_s,
             'ignore_errors' => true,
             'follow_location' => 0,

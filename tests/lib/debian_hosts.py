@@ -80,10 +80,10 @@ def image(wanted, release="bookworm", recommends=True):
     return root
 
 
-def installed_image(packages, release="bookworm", downloaded=()):
+def installed_image(packages, release="bookworm", downloaded=(), name="mail"):
     """A system like that of image(), in which PACKAGES are installed. Their services start when a host boots. With DOWNLOADED, it is a separate
-    system, whose hosts can also install those packages without a mirror."""
-    root = CACHE / f"{release}-{'recipes' if downloaded else 'mail'}"
+    system, whose hosts can also install those packages without a mirror. Each NAME is a separate system too."""
+    root = CACHE / f"{release}-{'recipes' if downloaded else name}"
     record = root / "root/.installed"
     with locked(root):
         if not record.exists():
@@ -125,8 +125,8 @@ def in_network(netns):
 
 
 class Host:
-    def __init__(self, site, name, address):
-        self.site, self.name, self.address = site, name, address
+    def __init__(self, site, name, address, system=None):
+        self.site, self.name, self.address, self.image = site, name, address, system or site.image
         self.netns = f"{site.netns}-{name}"
         self.disk, self.root = site.folder / f"{name}.disk", site.folder / name
         self.container = self.init = None
@@ -159,7 +159,7 @@ class Host:
         self.mount("-o", "loop", f"{self.disk}.img", self.disk)
         for name in "upper", "work":
             (self.disk / name).mkdir(exist_ok=True)
-        self.mount("-t", "overlay", "-o", f"lowerdir={self.site.image},upperdir={self.disk}/upper,workdir={self.disk}/work", "none", self.root)
+        self.mount("-t", "overlay", "-o", f"lowerdir={self.image},upperdir={self.disk}/upper,workdir={self.disk}/work", "none", self.root)
         # Debian's installer gives a host's own name this loopback address.
         names = [f"{'127.0.1.1' if h is self else h.address} {h.name}.example.org {h.name}\n" for h in self.site]
         (self.root / "etc/hosts").write_text("127.0.0.1 localhost\n" + "".join(names))
@@ -216,7 +216,7 @@ class Host:
 
     def upgrade(self, release):
         """To the next RELEASE of Debian, without a reboot."""
-        files = upgrade_files(self.site.image, release)
+        files = upgrade_files(self.image, release)
         for name, target in ("sources.list", "etc/apt/sources.list"), ("lists", "var/lib/apt/lists"), ("archives", "var/cache/apt/archives"):
             run("cp", "-aT", files / name, self.root / target)
         return self.sh("apt-get -y --no-install-recommends -o Dpkg::Options::=--force-confold dist-upgrade; apt-get clean", timeout=1800)
@@ -259,8 +259,8 @@ class Site:
     def __getitem__(self, name):
         return self.hosts[name]
 
-    def add_host(self, name, address):
-        self.hosts[name] = Host(self, name, address)
+    def add_host(self, name, address, system=None):
+        self.hosts[name] = Host(self, name, address, system)
         self.hosts[name].boot()
         return self.hosts[name]
 

@@ -23,13 +23,13 @@ def test_calendars_and_contacts_come_from_radicale(dav_cluster, bob, tmp_path, l
         source.put(old, "a1/one%20more.ics", dav.event(uid="one", summary="Grüße " * 30))
         source.put(old, "book/carol.vcf", dav.card(uid="carol"))
         source.put(old, "team.work/", dav.calendar(*(dav.vevent(uid=f"e{n}") for n in range(count))))
-        site.run(*words)
+        assert f"has 2 calendars with {count + 1} items at the source" in site.run(*words)
         listed = dav_cluster.json("calendar", "list", bob.name)["collections"]
         assert [(c["id"][:9], c["items"]) for c in listed] == [("Default", 1), ("team_work", count)]
         assert [(c["name"], c["color"]) for c in listed] == [("Privat", "#ff0000ff"), ("team.work", None)]
         (event,), (card,) = bob.members(bob.calendar), bob.members(bob.addressbook)
         assert bob.get(event).text == source.request(old, "GET", "a1/one%20more.ics")
-        assert "DIFFERS" not in site.run(*words, "--check") and "calendar" not in site.run(*words)
+        assert "DIFFERS" not in site.run(*words, "--check") and "calendar team.work:" not in site.run(*words)
 
         source.delete(old, "team.work/e7.ics")
         source.put(old, "team.work/e8.ics", dav.event(uid="e8", summary="Moved"))

@@ -100,7 +100,6 @@ struct import_job {
 	struct map inbox_ids;     /* the MAILBOXIDs of all INBOXes; import_rename.c lists and guards them */
 	bool has_inbox_ids;
 	atomic_int default_sieve_port; /* what script_server.c has found there */
-	atomic_bool has_noted_dav;     /* that calendars are not checked */
 	atomic_size_t done, placed;
 	atomic_uint noted_causes; /* of changed names (import_name_changes.c) */
 	_Atomic uint64_t counts[IMPORT_COUNTS];

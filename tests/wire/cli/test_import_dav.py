@@ -99,6 +99,21 @@ def test_every_request_names_roost(site, ann):
     assert [str(agent).partition("/")[0] for agent in site.relay.agents] == ["roost"]
 
 
+def test_collections_are_counted_and_a_hidden_one_is_noticed(site, ann, bob):
+    ann.add(dav.event()), ann.add(dav.task(), ann.make_calendar("Chores")), ann.add(dav.card())
+    only_home = ann.request("PROPFIND", ann.calendars, dav.document("D:propfind", dav.prop("D:resourcetype")), depth=0).text
+    site.relay.alter = lambda method, path, text: (207, {}, only_home) if path == ann.calendars else None
+    assert f"{ann.calendar} exists, but the source does not list it" in site.copy("--switch", status=1)
+    site.relay.alter = lambda method, path, text: (207, {}, only_home) if path == ann.calendars else (404, {}, "") if path == ann.calendar else None
+    assert "has no calendar at the source" in site.copy()
+    site.relay.alter = lambda *_: None
+    for words in (), ("--check",), ("--switch",):
+        out = site.copy(*words)
+        assert out.count("has 2 calendars with 2 items at the source") == out.count("has 1 address book with 1 item at the source") == 1
+        if not words:
+            assert "Give --dav again" in site.run(*site.words[:-2], "--check")
+
+
 def test_changes_in_roost_are_named_by_the_check_and_undone_by_a_mirror(site, ann, bob):
     paths = [ann.add(dav.event(uid=uid, summary=uid.title())) for uid in ("edited", "removed")]
     ann.add(dav.card(uid="card")), ann.add(dav.task(), ann.make_calendar("Chores"))

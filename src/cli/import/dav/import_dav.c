@@ -71,14 +71,13 @@ static const char *propose_collection_id(struct collection_run *r, const struct 
 	return arena_printf(a, "%s-%.8s", id, import_digest(a, "SHA256", bytes_of(c->key)));
 }
 
-/* Servers give these segments to the collections that they create. */
 static int rank_as_default(const struct origin_collection *c)
 {
 	if (c->id != NULL || c->omission != NULL || (c->is_calendar && !c->takes_events))
 		return 0;
 	return strcmp(c->segment, DAV_DEFAULT) == 0
 	               ? 3
-	               : 1 + bytes_has_word(BYTES_LIT("default personal calendar contacts"), bytes_of(c->segment));
+	               : 1 + bytes_has_word(BYTES_LIT(ORIGIN_DEFAULT_SEGMENTS), bytes_of(c->segment));
 }
 
 static void choose_default_collection(struct collection_run *r)
@@ -298,6 +297,30 @@ static bool open_collection_target(struct collection_run *r)
 	       (r->listed = collection_remote_call(&r->target, "list", NULL, BYTES_NONE, &u->why)) != NULL;
 }
 
+/* A switch imports and then checks. It reports the source's side only once. */
+static bool reports_source(const struct import_user *u)
+{
+	return u->is_checking || u->job->task != IMPORT_SWITCH;
+}
+
+static void report_collection_counts(const struct collection_run *r)
+{
+	const char *noun = r->is_calendar ? "calendar" : "address book";
+	const size_t items = r->origin->item_count;
+	size_t own = 0;
+
+	for (size_t i = 0; i < r->list.count; i++)
+		own += r->list.at[i].omission == NULL;
+	if (own == 0)
+		import_decision(
+			r->user, NULL,
+			"has no %s at the source. If they should have one, check --dav and the rights of its login",
+			noun);
+	else
+		import_note(r->user, NULL, "has %zu %s%s with %zu item%s at the source", own, noun, own == 1 ? "" : "s",
+		            items, items == 1 ? "" : "s");
+}
+
 static bool run_collections(struct collection_run *r)
 {
 	struct import_user *u = r->user;
@@ -310,6 +333,7 @@ static bool run_collections(struct collection_run *r)
 	if (!check_origin_is_not_emptied(r))
 		return false;
 	assign_collection_ids(r);
+	r->origin->item_count = 0;
 	for (size_t i = 0; i < r->list.count; i++) {
 		if (handle_origin_collection(r, &r->list.at[i]))
 			continue;
@@ -317,6 +341,8 @@ static bool run_collections(struct collection_run *r)
 			return false;
 		import_problem(u, NULL);
 	}
+	if (reports_source(u) && !r->origin->is_user_absent)
+		report_collection_counts(r);
 	/* Items may have moved to a collection that has just failed. */
 	return !removes || u->counts[IMPORT_PROBLEMS] > problems || retire_vanished_collections(r);
 }
@@ -339,22 +365,48 @@ static void import_collections_of_kind(struct dav_origin *o, bool is_calendar)
 	map_fini(&r.taken);
 }
 
+static bool has_recorded_collections(struct import_user *u, const char *table_name)
+{
+	struct map table = { 0 };
+	const bool has_any = u->folders[0].is_here && import_table_load(u, table_name, &table) && table.n > 0;
+
+	map_fini(&table);
+	return has_any;
+}
+
+static void report_missing_dav(struct import_user *u)
+{
+	if (!u->is_checking || u->is_switched)
+		return;
+	if (has_recorded_collections(u, "calendars") || has_recorded_collections(u, "addressbooks"))
+		import_decision(
+			u, NULL,
+			"an earlier run imported calendars or address books. Give --dav again, or their later changes stay at the source");
+	else
+		import_job_decision(
+			u->job,
+			"calendars and address books on a server are not checked without --dav. Give it if the old site has any");
+}
+
 void import_dav(struct import_user *u)
 {
 	struct dav_origin o;
 
-	if (u->job->dav == NULL || u->job->is_shared) {
-		if (u->is_checking && !u->job->is_shared && !atomic_exchange(&u->job->has_noted_dav, true))
-			import_note(u, NULL,
-			            "note: calendars and address books on a server are not checked without --dav");
+	if (u->job->is_shared)
+		return;
+	if (u->job->dav == NULL) {
+		report_missing_dav(u);
 		return;
 	}
-	if (origin_open(&o, u) && origin_discover(&o)) {
-		import_collections_of_kind(&o, true);
-		import_collections_of_kind(&o, false);
-	} else {
+	if (!origin_open(&o, u) || !origin_discover(&o)) {
 		(void)fault_context(&u->why, "calendars and address books");
 		import_problem(u, NULL);
+	} else {
+		if (o.is_user_absent)
+			import_decision(u, NULL, "has no calendars or address books: %s%s does not exist", o.origin,
+			                o.start);
+		import_collections_of_kind(&o, true);
+		import_collections_of_kind(&o, false);
 	}
 	origin_close(&o);
 }

@@ -5,4 +5,6 @@ layer_sources += files(
   'origin_collections.c',
   'origin_http.c',
   'origin_items.c',
+  'origin_lists.c',
+  'origin_sogo.c',
 )

@@ -21,6 +21,7 @@ struct item_mirror {
 	const struct origin_collection *collection;
 	struct collection_remote *target;
 	struct arena arena;
+	struct origin_items list;
 	struct map table; /* by UID: "DIGEST ETAG-AND-PATH" */
 	struct map here;  /* by UID: the digest in Roost */
 	struct map seen;  /* the UIDs at the origin */
@@ -92,6 +93,14 @@ static bool is_item_untouched(const struct item_mirror *m, struct bytes uid)
 	return here == NULL ? record.n == 0 : record.n > 0 && bytes_equal_str(bytes_cut(&record, ' '), here);
 }
 
+/* Whether an earlier run has seen the item UID with DIGEST at the origin. */
+static bool is_item_recorded(const struct item_mirror *m, struct bytes uid, const char *digest)
+{
+	struct bytes record = bytes_of(map_get(&m->table, uid));
+
+	return bytes_equal_str(bytes_cut(&record, ' '), digest);
+}
+
 static void record_item(struct item_mirror *m, struct bytes uid, const char *record)
 {
 	(void)map_put(&m->table, uid, arena_str(&m->arena, bytes_of(record)));
@@ -150,6 +159,10 @@ static bool follow_item(struct item_mirror *m, const struct origin_resource *r, 
 		record_item(m, r->uid, record);
 		return true;
 	}
+	if (!import_mirrors(u) && is_item_recorded(m, r->uid, digest)) {
+		record_item(m, r->uid, record);
+		return true;
+	}
 	if (!import_mirrors(u) && (!is_item_untouched(m, r->uid) || (here != NULL && u->is_switched))) {
 		import_note(u, NULL, "%s: %s %s", m->collection->label, r->label, why_item_stays(m, r->uid));
 		return true;
@@ -171,12 +184,30 @@ static bool check_item_fits(struct item_mirror *m, const struct origin_resource 
 	       fault_set(&u->why, FAULT_LIMIT, "it is larger than maxmessagesize");
 }
 
-static bool handle_fetched_item(struct item_mirror *m, const struct origin_item *item, struct arena *a)
+/* A request has failed. Returns whether that concerns only this item, so that the others can be tried. */
+static bool skip_unreadable_item(struct item_mirror *m, const char *label)
+{
+	const long status = m->origin->status;
+
+	if (m->user->why.kind == FAULT_TRANSIENT || status == 401 || status == 429 || status == 503)
+		return false;
+	m->is_incomplete = true;
+	report_item_problem(m, label);
+	return true;
+}
+
+static bool handle_fetched_item(struct item_mirror *m, struct origin_item *item, struct arena *a)
 {
 	struct import_user *u = m->user;
 	struct origin_resource r;
 	const char *digest, *here;
 
+	if (origin_is_list(m->collection, item)) {
+		/* The UID of a member can change while the list does not, so every run fetches it. */
+		item->etag = "";
+		if (!origin_convert_list(m->origin, m->collection, &m->list, item, a))
+			return skip_unreadable_item(m, item->path);
+	}
 	if (!origin_read_resource(m->collection, item, &r, a, &u->why) || !check_item_fits(m, &r)) {
 		m->is_incomplete |= r.uid.n == 0;
 		if (r.uid.n > 0)
@@ -202,13 +233,10 @@ static bool handle_item_alone(struct item_mirror *m, struct origin_item *item)
 	bool ok = origin_get(m->origin, item->path, &data);
 
 	item->data = buffer_bytes(&data);
-	if (ok) {
+	if (ok)
 		ok = handle_fetched_item(m, item, &a) && store_queued_items(m);
-	} else if (m->user->why.kind != FAULT_TRANSIENT && m->origin->status != 401 && m->origin->status != 429 &&
-	           m->origin->status != 503) {
-		m->is_incomplete = ok = true;
-		report_item_problem(m, "an item cannot be read");
-	}
+	else
+		ok = skip_unreadable_item(m, "an item cannot be read");
 	buffer_fini(&data);
 	arena_fini(&a);
 	return ok;
@@ -348,14 +376,14 @@ bool mirror_items(struct dav_origin *o, const struct origin_collection *c, struc
 	struct import_user *u = o->user;
 	struct item_mirror m = { .user = u, .origin = o, .collection = c, .target = target };
 	const bool removes = !u->is_checking && !import_keeps(u);
-	struct origin_items list = { 0 };
-	bool ok = open_item_mirror(&m, is_new) && origin_list_items(o, c, &list, &m.arena);
+	bool ok = open_item_mirror(&m, is_new) && origin_list_items(o, c, &m.list, &m.arena);
 
-	if (ok && list.count == 0 && target != NULL && !is_new)
+	o->item_count += m.list.count;
+	if (ok && m.list.count == 0 && target != NULL && !is_new)
 		ok = check_items_may_be_gone(u, c);
 	if (ok && target == NULL)
-		import_note(u, NULL, "%s: %zu item%s", c->label, list.count, list.count == 1 ? "" : "s");
-	ok = ok && handle_listed_items(&m, &list) && (!removes || m.is_incomplete || remove_vanished_items(&m));
+		import_note(u, NULL, "%s: %zu item%s", c->label, m.list.count, m.list.count == 1 ? "" : "s");
+	ok = ok && handle_listed_items(&m, &m.list) && (!removes || m.is_incomplete || remove_vanished_items(&m));
 	return close_item_mirror(&m, ok);
 }
 

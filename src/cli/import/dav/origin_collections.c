@@ -15,7 +15,9 @@
 
 #define MAX_ORIGIN_COLLECTIONS 1000
 #define MAX_ORIGIN_HOMES 20
-#define PRINCIPAL_PROPERTIES "<D:current-user-principal/><C:calendar-home-set/><A:addressbook-home-set/>"
+#define PRINCIPAL_PROPERTIES \
+	"<D:displayname/><D:current-user-principal/><C:calendar-home-set/><A:addressbook-home-set/>"
+#define DEFAULT_SEGMENTS DAV_DEFAULT " " ORIGIN_DEFAULT_SEGMENTS
 #define COLLECTION_PROPERTIES \
 	"<D:resourcetype/><D:displayname/><D:owner/><IC:calendar-color/><C:supported-calendar-component-set/>" \
 	"<CS:invite/><D:invite/><OC:invite/><OC:owner-principal/>"
@@ -83,7 +85,7 @@ static bool discover_from(struct dav_origin *o, const char *path)
 {
 	const struct xml_node *current;
 
-	if (!read_origin_principal(o, path))
+	if (!read_origin_principal(o, path) || !origin_sogo_check_user(o))
 		return false;
 	current = xml_child(origin_property(o->principal_response, NS_DAV, "current-user-principal"), NS_DAV, "href");
 	/* A server that ignores the login would give the same home to all users. */
@@ -137,10 +139,9 @@ static bool is_user_absent(struct dav_origin *o)
 bool origin_discover(struct dav_origin *o)
 {
 	if (discover_from(o, o->start))
-		return true;
+		return origin_sogo_check_login(o);
 	if (o->status == 404 && strcmp(o->principal, o->start) == 0 && is_user_absent(o)) {
-		import_note(o->user, NULL, "has no calendars or address books: %s%s does not exist", o->origin,
-		            o->start);
+		o->is_user_absent = true;
 		return true;
 	}
 	if (strcmp(o->start, "/") != 0 || o->status == 0 || o->status == 401 ||
@@ -206,7 +207,7 @@ static bool collection_takes_events(const struct xml_node *response)
 static void describe_origin_collection(struct dav_origin *o, struct origin_collection *c,
                                        const struct xml_node *response)
 {
-	const struct bytes name = xml_text(origin_property(response, NS_DAV, "displayname"));
+	const struct bytes name = origin_sogo_name(o, xml_text(origin_property(response, NS_DAV, "displayname")));
 	const struct bytes color = xml_text(origin_property(response, NS_APPLE, "calendar-color"));
 	struct buffer utf8 = { 0 };
 	bool has_name;
@@ -218,7 +219,7 @@ static void describe_origin_collection(struct dav_origin *o, struct origin_colle
 	(void)charset_to_utf8(BYTES_NONE, has_name ? name : bytes_of(c->segment), &utf8);
 	c->name = arena_str(&o->arena, bytes_trim(mime_cut(buffer_bytes(&utf8), DAV_MAX_MANAGED_NAME)));
 	buffer_fini(&utf8);
-	c->color = dav_is_managed_color(color) ? arena_str(&o->arena, color) : "";
+	c->color = dav_is_managed_color(color) && !origin_sogo_hides_colors(o) ? arena_str(&o->arena, color) : "";
 	c->label = arena_printf(&o->arena, "%s %s", c->is_calendar ? "calendar" : "address book", c->name);
 	c->omission = why_collection_is_omitted(o, c, response);
 	c->takes_events = collection_takes_events(response);
@@ -271,6 +272,50 @@ static bool list_origin_home(struct dav_origin *o, struct bytes href, bool is_ca
 	return ok;
 }
 
+static bool has_own_collection(const struct origin_collections *list)
+{
+	for (size_t i = 0; i < list->count; i++) {
+		if (list->at[i].omission == NULL)
+			return true;
+	}
+	return false;
+}
+
+/* Fails if the origin has an own collection of the user at PATH, or cannot tell for now. */
+static bool check_collection_is_absent(struct dav_origin *o, const char *path, bool is_calendar)
+{
+	const char *key = origin_key(path, &o->arena);
+	const struct xml_node *all = origin_propfind(o, &path, 0, COLLECTION_PROPERTIES, &o->arena);
+	struct origin_collections found = { 0 };
+
+	if (all == NULL)
+		return o->user->why.kind != FAULT_TRANSIENT;
+	if (!add_origin_collection(o, path, xml_child(all, NS_DAV, "response"), is_calendar, &found))
+		return true;
+	if (!has_own_collection(&found) || strcmp(found.at[0].key, key) != 0)
+		return true;
+	return fault_set(
+		&o->user->why, FAULT_CLIENT,
+		"%s%s exists, but the source does not list it, and may hide others too: try the user's own login",
+		o->origin, path);
+}
+
+/* The import and the check would both believe an empty listing, so the usual names are asked for directly. */
+static bool check_nothing_is_hidden(struct dav_origin *o, struct bytes href, bool is_calendar)
+{
+	const char *home = origin_resolve(o, o->principal, href, &o->arena);
+	const char *slash = bytes_ends(bytes_of(home), BYTES_LIT("/")) ? "" : "/";
+
+	for (struct bytes rest = BYTES_LIT(DEFAULT_SEGMENTS); rest.n > 0;) {
+		const struct bytes segment = bytes_cut(&rest, ' ');
+		const char *path = arena_printf(&o->arena, "%s%s%.*s/", home, slash, BYTES_FMT(segment));
+
+		if (!check_collection_is_absent(o, path, is_calendar))
+			return false;
+	}
+	return true;
+}
+
 static int compare_origin_collections(const void *a, const void *b)
 {
 	return strcmp(((const struct origin_collection *)a)->key, ((const struct origin_collection *)b)->key);
@@ -278,11 +323,11 @@ static int compare_origin_collections(const void *a, const void *b)
 
 bool origin_list_collections(struct dav_origin *o, bool is_calendar, struct origin_collections *list)
 {
+	const struct xml_node *first = first_home(o->principal_response, is_calendar);
 	unsigned homes = 0;
 
 	*list = (struct origin_collections){ 0 };
-	for (const struct xml_node *h = first_home(o->principal_response, is_calendar); h != NULL;
-	     h = xml_next_like(h)) {
+	for (const struct xml_node *h = first; h != NULL; h = xml_next_like(h)) {
 		if (++homes > MAX_ORIGIN_HOMES)
 			return fault_set(&o->user->why, FAULT_LIMIT, "there are more than %d homes", MAX_ORIGIN_HOMES);
 		if (!list_origin_home(o, xml_text(h), is_calendar, list))
@@ -290,5 +335,5 @@ bool origin_list_collections(struct dav_origin *o, bool is_calendar, struct orig
 	}
 	if (list->count > 0)
 		qsort(list->at, list->count, sizeof(*list->at), compare_origin_collections);
-	return true;
+	return first == NULL || has_own_collection(list) || check_nothing_is_hidden(o, xml_text(first), is_calendar);
 }

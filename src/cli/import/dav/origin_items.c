@@ -50,13 +50,22 @@ bool origin_list_items(struct dav_origin *o, const struct origin_collection *c, 
 	const struct xml_node *all = origin_propfind(o, &path, 1, "<D:resourcetype/><D:getetag/>", &xml);
 	bool ok = all != NULL;
 
-	*list = (struct origin_items){ 0 };
+	*list = (struct origin_items){ .arena = a };
 	for (const struct xml_node *r = xml_child(all, NS_DAV, "response"); ok && r != NULL; r = xml_next_like(r))
 		ok = add_origin_item(o, path, r, list, a);
 	arena_fini(&xml);
 	if (list->count > 0)
 		qsort(list->at, list->count, sizeof(*list->at), compare_origin_items);
 	return ok;
+}
+
+struct origin_item *origin_find_item(const struct origin_items *list, const char *key)
+{
+	const struct origin_item wanted = { .key = key };
+
+	if (list->count == 0)
+		return NULL;
+	return bsearch(&wanted, list->at, list->count, sizeof(*list->at), compare_origin_items);
 }
 
 void origin_fetch_items(struct dav_origin *o, const struct origin_collection *c, struct origin_item *const *items,

@@ -91,9 +91,10 @@ class MariaDB(Database):
     kind, first_database, stop_signal, account = "mariadb", "mysql", signal.SIGTERM, {}
     is_installed = bool(shutil.which("mariadb-install-db") and shutil.which("mariadb"))
 
-    def __init__(self):
+    def __init__(self, innodb=False):
         self.dir, self.port = scratch.directory("roost-mariadb."), free_port()
-        self.options = ["--no-defaults", f"--datadir={self.dir}/data", f"--tmpdir={self.dir}", "--skip-innodb", "--default-storage-engine=MyISAM",
+        engine = ["--innodb-buffer-pool-size=16M", "--innodb-log-file-size=4M"] if innodb else ["--skip-innodb", "--default-storage-engine=MyISAM"]
+        self.options = ["--no-defaults", f"--datadir={self.dir}/data", f"--tmpdir={self.dir}", *engine,
                         "--aria-pagecache-buffer-size=1M", "--key-buffer-size=1M", *["--user=root"] * (os.geteuid() == 0)]
         # Without --rpm, it looks up the host's name and changes the owner of a system directory.
         subprocess.run(["mariadb-install-db", *self.options, "--rpm", "--auth-root-authentication-method=normal", "--skip-test-db",

@@ -5,6 +5,7 @@ in which that tree is laid over /usr. This needs root, and Debian's mirror for t
 """
 import fcntl
 import os
+import shlex
 import shutil
 import subprocess
 import zlib
@@ -62,7 +63,11 @@ class Tree(NamedTuple):
         except OSError:
             return False
 
-    def command(self, program: str, *arguments: object) -> list[str]:
-        """The command line for PROGRAM, such as /usr/bin/doveadm. The program keeps the id of the process that is started."""
+    def command(self, program: str, *arguments: object, etc: Optional[Path] = None) -> list[str]:
+        """The command line for PROGRAM, such as /usr/bin/doveadm. The program keeps the id of the process that is started.
+
+        The folder ETC is laid over /etc, for a program that reads its configuration nowhere else."""
         overlay = 'mount -t overlay overlay -o "lowerdir=$0/usr:/usr" /usr && exec "$@"'
+        if etc:
+            overlay = f"mount -t overlay overlay -o {shlex.quote(f'lowerdir={etc}:/etc')} /etc && {overlay}"
         return ["unshare", "--mount", "sh", "-c", overlay, str(self.fetch()), program, *map(str, arguments)]

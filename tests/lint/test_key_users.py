@@ -46,7 +46,7 @@ READ_INDIRECTLY = {
     "MBF": "sandbox sandbox_*_paths log_target log_facility "  # before the daemon begins
            "strict_revocations password_scheme",  # by commands that are given the daemon's file
     "B": "sandbox_converter_paths backup_verify_budget backup_test_directory backup_copies_archive",  # by its backup process
-    "F": "dns_resolver",  # by the commands that the API runs
+    "F": "dns_resolver refuse_digest_passwords",  # by the API, and the commands that it runs
 }
 
 

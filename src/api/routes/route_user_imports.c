@@ -29,7 +29,8 @@ static bool add_imported_user(struct api_call *call, const json_t *user, struct 
 	struct fault why;
 
 	if (name == NULL || !user_check_new_name(call, name) ||
-	    !route_size(call, json_object_get(user, "quota"), &quota) || !user_read_password(call, NULL, user, &hash))
+	    !route_size(call, json_object_get(user, "quota"), &quota) ||
+	    !user_read_assigned_password(call, NULL, user, &hash))
 		return false;
 	if (server[0] != '\0' && call->caller.domain != NULL)
 		return api_fail(call, 403, "only the cluster's administrator can choose a server");

@@ -64,7 +64,8 @@ static json_t *post_user(struct api_call *call)
 	bool ok;
 
 	if (!user_check_new_name(call, name) || !route_size(call, json_object_get(call->input, "quota"), &quota) ||
-	    !user_read_password(call, NULL, call->input, &hash) || !check_user_is_new(call, name, hash != NULL))
+	    !user_read_assigned_password(call, NULL, call->input, &hash) ||
+	    !check_user_is_new(call, name, hash != NULL))
 		return NULL;
 	options = json_array();
 	route_add_option(options, "--display-name", api_text(call, "display_name"));

@@ -203,6 +203,18 @@ bool user_read_password(struct api_call *call, const char *user, const json_t *i
 	return ok || route_refuse(call, 422, &why);
 }
 
+bool user_read_assigned_password(struct api_call *call, const char *user, const json_t *input, const char **hash_r)
+{
+	const bool may_be_digest = password_may_be_digest(json_get_bytes(input, "password"));
+
+	if (may_be_digest && config_switch(call->config, "refuse_digest_passwords"))
+		return api_fail(
+			call, 422,
+			"the password looks like a hexadecimal digest; give it as password_hash, after its scheme, "
+			"such as {SHA256}, or after {PLAIN} if it is the password itself");
+	return user_read_password(call, user, input, hash_r);
+}
+
 bool user_check_revocation_confirmed(struct api_call *call)
 {
 	struct fault why;

@@ -49,5 +49,7 @@ bool user_check_revocation_confirmed(struct api_call *call);
 /* Set *HASH_R to the hash for the member `password` or `password_hash` of INPUT, or to NULL if it has neither.
  * USER is the user whose password it replaces, or NULL for a new one. */
 bool user_read_password(struct api_call *call, const char *user, const json_t *input, const char **hash_r);
+/* The same for a password that an administrator gives, which may have come from another server's database. */
+bool user_read_assigned_password(struct api_call *call, const char *user, const json_t *input, const char **hash_r);
 
 #endif

@@ -27,7 +27,8 @@ static bool check_update_password(struct user_update *u, const struct account *a
 
 	if (!route_has(call, "password") && !route_has(call, "password_hash"))
 		return true;
-	if (!user_check_login_change(call, u->user) || !user_read_password(call, u->user, call->input, &u->hash))
+	if (!user_check_login_change(call, u->user) ||
+	    !user_read_assigned_password(call, u->user, call->input, &u->hash))
 		return false;
 	return !source_account_is_bound(a) || account_login_hash(call->registry, a)[0] != '\0' ||
 	       api_fail(call, 409, "the password of %s is kept in LDAP or SQL; change it there", u->user);

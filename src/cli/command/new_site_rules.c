@@ -26,6 +26,7 @@ const struct new_site_rule new_site_rules[] = {
 	{ "registry_keep_s", "15552000" /* 180 days */, SITE_FILE_MUPDATE, RULES_FORGOTTEN_USERS },
 	{ "defaultacl", "none", SITE_FILE_BACKEND, RULES_SETTINGS },
 	{ "domain_admins_keep_names", "yes", NODES | SITE_FILE_COMMANDS, RULES_SETTINGS },
+	{ "refuse_digest_passwords", "yes", SITE_FILE_FRONTEND | SITE_FILE_COMMANDS, RULES_SETTINGS },
 	{ "socketmap_splits_aliases", "yes", SITE_FILE_FRONTEND, RULES_SETTINGS },
 	{ 0 },
 };

@@ -374,6 +374,8 @@ static int run_user_create(const struct args *a)
 		(void)fault_set(&why, FAULT_CLIENT, "give either a NAME or --csv");
 		return command_usage_error(a->command, &why);
 	}
+	if (!args_has(a, "--allow-hex-passwords"))
+		users.refuses_digests = config_switch(a->config, "refuse_digest_passwords");
 	status = cluster_read(a->config, &c, &why) && create_users(a, &users, &why) ? print_results(a, &users)
 	                                                                            : command_failed(&why);
 	cluster_fini(&c);
@@ -388,7 +390,7 @@ const struct cli_command roost_user_create = {
 	.operands = "[NAME] [SERVER]",
 	.usage = "NAME [SERVER] [--display-name TEXT] [--quota SIZE] [--room] "
 	         "[--password-stdin [--hash] | --no-password] [--json] [-C FILE | --murder DIR]\n"
-	         "--csv FILE [--json] [-C FILE | --murder DIR]",
+	         "--csv FILE [--allow-hex-passwords] [--json] [-C FILE | --murder DIR]",
 	.description = "Reads the password from standard input, and creates the account and its mailboxes, on SERVER if "
 	               "you name one. An existing login or INBOX is kept, so you can repeat the command after a "
 	               "failure. If the server is down, the command fails, and the server creates the mailboxes when "
@@ -400,6 +402,8 @@ const struct cli_command roost_user_create = {
 		  .help = "Create the users of this table. Its first row names the columns: name, and any of "
 		          "password, hash, display_name, quota and server. A title above it is skipped, and other columns "
 		          "are ignored with a warning. A file with one name in each line needs no such row." },
+		{ .name = "--allow-hex-passwords", .needs = "--csv",
+		  .help = "Accept passwords that look like hexadecimal digests, despite `refuse_digest_passwords`." },
 		{ .name = "--display-name", .value = "TEXT", .excludes = "--csv", .help = "The user's full name." },
 		{ .name = "--quota", .value = "SIZE", .excludes = "--csv", .help = "Limit the user's mail, as in 2G." },
 		{ .name = "--room", .excludes = "--csv",

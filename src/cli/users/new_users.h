@@ -40,6 +40,7 @@ struct new_user {
 struct new_users {
 	const struct config *config;
 	const struct cluster *cluster;
+	bool refuses_digests; /* as passwords in a CSV file */
 	struct arena arena;
 	struct new_user *at;
 	size_t count, capacity;

@@ -40,6 +40,11 @@ static bool set_login(struct new_users *users, struct new_user *u, struct bytes 
 		ok = fault_set(why, FAULT_CLIENT,
 		               "the password looks like a hash that is damaged or not supported; if it is the password "
 		               "itself, put it into the column \"hash\", preceded by {PLAIN}");
+	else if (users->refuses_digests && password_may_be_digest(password))
+		ok = fault_set(
+			why, FAULT_CLIENT,
+			"the password looks like a hexadecimal digest; put it into the column \"hash\" after its "
+			"scheme, such as {PLAIN-MD5} or {SHA256}, or add --allow-hex-passwords");
 	else if (password.n > 0)
 		ok = password_hash_check_new(users->config, password, false, why);
 	else if (hash.n > 0)
@@ -182,7 +187,7 @@ static bool has_outer_space(struct bytes password)
 	return typed_trim(password).n < password.n;
 }
 
-/* These are accepted, because they may be intended: `openssl rand -hex 16` makes passwords that look like digests. */
+/* These may be intended: `openssl rand -hex 16` makes passwords that look like digests. */
 static void warn_of_odd_passwords(const struct new_users *users, const char *path)
 {
 	unsigned first_line = 0;

@@ -133,7 +133,8 @@ def test_a_list_of_names_needs_no_other_column(site, tmp_path, text, names):
 def test_passwords_that_only_resemble_hashes_are_accepted(site, tmp_path):
     passwords = {"yan": "$y$tem$ecure", "zara": "d4" * 16}
     (tmp_path / "table").write_text("name,password\n" + "".join(f"{name},{password}\n" for name, password in passwords.items()))
-    assert "may be digests: 1, the first in line 3" in create(site, "--csv", str(tmp_path / "table")).stderr
+    assert "line 3: the password looks like a hexadecimal digest" in create(site, "--csv", str(tmp_path / "table"), check=False).stderr
+    assert "may be digests: 1, the first in line 3" in create(site, "--csv", str(tmp_path / "table"), "--allow-hex-passwords").stderr
     for name, password in passwords.items():
         assert folders(log_in(site, name, password)) == FOLDERS
 

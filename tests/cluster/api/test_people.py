@@ -86,7 +86,7 @@ def test_a_rename_or_deletion_has_reached_a_slow_frontend_when_it_ends(site, adm
 BAD_VALUES = [
     (422, {"name": ""}), (422, {"name": "a^b"}), (422, {"name": "a@b@one.example"}), (422, {"name": "anyone"}), (422, {"name": "-x"}),
     (422, {"name": "x" * 1000}), (422, {"name": "a+b"}), (409, {"name": "BackendA"}), (422, {"password": ""}), (422, {"password_hash": "nonsense"}),
-    (422, {"password_hash": "$2y$20$" + "a" * 53}),
+    (422, {"password_hash": "$2y$20$" + "a" * 53}), (422, {"password": "d4" * 16}),
     (422, {"quota": 0}), (422, {"quota": -5}), (422, {"quota": 2**63 - 1}), (422, {"quota": "5"}), (422, {"display_name": "x" * 300}),
     (403, {"name": "Admin@example.org"}), (403, {"name": "frontend"}), (409, {"name": "info@one.example"}), (409, {"name": "oldest"}),
     (409, {"name": "ann@ONE.example"})]

@@ -22,7 +22,7 @@ from roost import Murder, status, wait_for
 
 pytestmark = pytest.mark.skipif(not schedule.IS_ACTIVE, reason="the services work in rounds of ten seconds")
 
-NEW_SITE_KEYS = "defaultacl", "domain_admins_keep_names", "socketmap_splits_aliases"
+NEW_SITE_KEYS = "defaultacl", "domain_admins_keep_names", "refuse_digest_passwords", "socketmap_splits_aliases"
 FIRST, SECOND = "192.0.2.2", "192.0.2.3"
 SERVICE_ADDRESS = "203.0.113.40"
 MUPDATE_PORT = 3905

@@ -7,6 +7,7 @@
 #include "deleted_users_call.h"
 #include "domain_data_call.h"
 #include "forwarding_watch.h"
+#include "hidden_mail.h"
 #include "mailbox_survey.h"
 #include "mailbox_walk.h"
 #include "move_purge.h"
@@ -44,6 +45,7 @@ static struct background_job *const core_jobs[] = {
 	&job_search,       /* finds stored jobs */
 	&script_watch,     /* finds scripts that cannot run */
 	&forwarding_watch, /* lists the users who forward to too many addresses */
+	&hidden_mail,      /* lists the unswitched users who have received mail */
 	&new_filters,      /* trains new spam filters */
 	&domain_usage,     /* counts and publishes the usage of domains */
 	&admins_with_mail, /* lists the administrators of domains who have mail */

@@ -7,6 +7,7 @@
 #include "backend_wing.h"
 #include "catch_up.h"
 #include "forwarding_watch.h"
+#include "hidden_mail.h"
 #include "indexer.h"
 #include "json.h"
 #include "metric.h"
@@ -124,6 +125,7 @@ void backend_status_json(void *arg, struct buffer *to)
 		new_filters_status_json(b, to);
 		admins_with_mail_status_json(to);
 		forwarding_watch_status_json(to);
+		hidden_mail_status_json(to);
 		BACKEND_WINGS_EACH (wing, b, status_json)
 			wing->status_json(b, to);
 		receiver_status_json(b, to);

@@ -238,7 +238,7 @@ def take_mary_back(move, mta):
     move.run(get_script)
     shutil.copy(move.new.home / "rules.sieve", move.old.home)
     move.run(repeat_changes)
-    move.run(record)
+    assert "gone back without" not in move.run(record)
     with move.imap(MARY) as in_roost, move.dovecot.imap(MARY, as_master=True) as at_dovecot:
         for folder in "INBOX", "Work", "Older":
             assert contents(at_dovecot, folder) == contents(in_roost, folder)
@@ -300,6 +300,7 @@ def test_a_site_moves_by_the_manual(version, tmp_path):
             deliver_at_roost(move, ANN, "early")
             with site.imap(ANN) as client:
                 assert "early" not in marks(client, "INBOX")
+            wait_for(lambda: "received for them: ann" in move.host.roost("status", status=None), "the status names Ann")
 
             cache = downloads(syncs[MARY])
             take_mary_back(move, mta)

@@ -72,7 +72,7 @@ USER_COMMANDS = """
     & roost user move c$n@big.example <backendb|backenda>
     & roost user rename c$n@big.example d$n@big.example
     & roost user delete d$n@big.example
-    roost user <confirm --all|import-logins $dir/logins>
+    roost user <confirm --all|switch --all|import-logins $dir/logins>
 """
 
 USER_ROUTES = """

@@ -14,6 +14,7 @@
 #include "user_name.h"
 #include "domain.h"
 #include "domain_limits.h"
+#include "import_record.h"
 
 #define SHARED_DIGITS 8
 #define IDS_PER_PREFIX 64
@@ -225,6 +226,7 @@ void account_set_name(struct registry_txn *t, struct account *a, struct bytes na
 		account_end_access(t, a, ENDS_SESSIONS);
 	if (!bytes_equal_nocase(domain_suffix_of(name), domain_suffix_of(bytes_of(a->name))))
 		account_end_access(t, a, ENDS_TOKENS);
+	import_record_set_login_file(t, a, 0); /* otherwise the new name would count as removed from that file */
 	release_name(t, a);
 	if (a->state != ACCOUNT_DELETED)
 		set_former_holder(t, a->name, a->id);

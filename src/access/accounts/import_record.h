@@ -6,12 +6,31 @@
 
 #include "account.h"
 
+/* The tag of the accounts for which import_record_source_since() is not 0, for registry_list_tagged(). */
+#define IMPORT_SOURCE_TAG "at_source_since"
+
 bool import_record_is_switched(struct registry_txn *t, const char *account_id);
+/* The same for an account that has been read. */
+bool import_record_has_switch(const struct account *a);
 /* The user's name at the IMAP server from which they were last imported; empty if there was none. */
 const char *import_record_old_name(const struct account *a);
+/* Since when an old server is known to serve A, in seconds since 1970. It is 0 after the switch, and for a user who
+ * was imported only from files or by an earlier release. */
+int64_t import_record_source_since(const struct account *a);
+/* Whether A went back to the old server without some of the mail in their INBOX. */
+bool import_record_has_left_mail(const struct account *a);
+/* Whether A is disabled only because the source has locked their login. */
+bool import_record_is_locked_by_source(const struct account *a);
+/* The number that stands for the passwd-file which had A's login last; 0 if none is known. */
+uint64_t import_record_login_file(const struct account *a);
 
 /* These are for updates. */
 void import_record_set_switched(struct registry_txn *t, const struct account *a, bool is_switched);
+void import_record_set_source_since(struct registry_txn *t, const struct account *a, int64_t since_s);
+void import_record_set_left_mail(struct registry_txn *t, const struct account *a, bool has_left_mail);
+/* Call this after disabling an account that was enabled, or after enabling it. */
+void import_record_set_locked_by_source(struct registry_txn *t, const struct account *a, bool is_locked);
+void import_record_set_login_file(struct registry_txn *t, const struct account *a, uint64_t file);
 void import_record_set_old_name(struct registry_txn *t, const struct account *a, const char *name);
 
 #endif

@@ -36,6 +36,9 @@
 #define NAMING_RESTRICTS_BACKENDS "wall"
 /* A flag in such a record: the result of acl_keeps_admins_mail_private(). */
 #define NAMING_ADMINS_MAIL_PRIVATE "admin_mail_private"
+/* A flag in a frontend's record: it has no LDAP, SQL, saslauthd, OAuth, client certificates, or people in users_file.
+ */
+#define NAMING_ONLY_CLUSTER_LOGINS "only_cluster_logins"
 /* In such a record: the id of an account that these rules would orphan, and the flag of `roost config confirm`. */
 #define NAMING_ORPHAN "orphan"
 #define NAMING_CONFIRMED "confirmed"

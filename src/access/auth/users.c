@@ -375,6 +375,27 @@ bool users_has_ordinary(struct users *u)
 	return has;
 }
 
+static bool is_account_of_person(const struct config *config, struct bytes name)
+{
+	if (auth_is_privileged(config, name) || user_name_is_listed(config, "privileged_accounts", name))
+		return false;
+	return !user_name_is_listed(config, "submitservers", name);
+}
+
+bool users_has_people(struct users *u)
+{
+	bool has = false;
+
+	(void)pthread_mutex_lock(&u->lock);
+	MAP_EACH (entry, &u->by_name) {
+		has = u->config == NULL || is_account_of_person(u->config, entry.key);
+		if (has)
+			break;
+	}
+	(void)pthread_mutex_unlock(&u->lock);
+	return has;
+}
+
 bool users_has_both_forms(struct users *u, struct bytes name)
 {
 	struct buffer other = { 0 };

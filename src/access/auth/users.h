@@ -67,6 +67,8 @@ bool users_lookup(struct users *u, struct bytes name, struct users_key *key_r);
 bool users_lookup_or_fake(struct users *u, struct bytes name, struct users_key *key_r);
 /* Whether the file has users without special rights. Any thread. */
 bool users_has_ordinary(struct users *u);
+/* The same without the programs in `privileged_accounts` and `submitservers`. */
+bool users_has_people(struct users *u);
 
 /* Change the file at PATH under its lock file (PATH.lock): make or change NAME with a new password; create the file if
  * missing. The key gets ITERATIONS, or those of the old key if it has more.

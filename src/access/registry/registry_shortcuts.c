@@ -15,7 +15,7 @@
 #define LANDINGS BYTES_LIT("=l")
 #define TAGS BYTES_LIT("=t")
 #define VALID BYTES_LIT("shortcuts")
-#define VALID_VERSION BYTES_LIT("2") /* of the tags in registry_rules.c */
+#define VALID_VERSION BYTES_LIT("3") /* of the tags in registry_rules.c */
 
 struct shortcut {
 	uint8_t text[KV_KEY_MAX];

@@ -138,7 +138,7 @@ const struct api_route logins_routes[] = {
 		{ "text", .help = "A passwd-file of Dovecot. The default is this frontend's users_file.",
 		  .flags = API_SECRET | API_LONG_TEXT | API_CONFIRMED },
 		{ "scheme", .help = "The scheme of the passwords that name none. The default is CRYPT." }),
-	  .result = "{imported:integer updated:integer kept:integer privileged:integer external:integer}", .is_job = true,
+	  .result = "{imported:integer updated:integer disabled:integer kept:integer privileged:integer external:integer}", .is_job = true,
 	  .command = "user import-logins", .handle = import_logins },
 	{ "POST", "/login-confirmations", "confirmLogins", "Accept all logins that were restored from a backup",
 	  .scope = "users",

@@ -11,6 +11,7 @@ layer_sources += files(
   'filter_sender.c',
   'filtered_delivery.c',
   'forwarding_watch.c',
+  'hidden_mail.c',
   'learner.c',
   'lesson_choice.c',
   'lmtp_route.c',

@@ -100,7 +100,7 @@ bool import_job_run(struct import_job *j, struct fault *why)
 	for (size_t i = 0; i < j->account_count; i++)
 		users[i] = &j->accounts[i];
 	j->is_checking = j->task == IMPORT_CHECK;
-	if (j->is_checking && !import_groups_find_folders(j, why))
+	if (!import_groups_find_folders(j, why))
 		return false;
 	run_round(j, users, j->account_count);
 	if (j->task != IMPORT_SWITCH)

@@ -15,6 +15,7 @@
 #include "args.h"
 #include "import_link.h"
 
+#include "account.h"
 #include "arena.h"
 #include "cluster.h"
 #include "cursor.h"
@@ -56,6 +57,10 @@ struct import_account {
 	bool is_switched, is_complete;
 	size_t folder_count;            /* of their own */
 	uint64_t counts[IMPORT_COUNTS]; /* of the steps so far */
+	struct {                        /* import_closing.c looks it up and guards it */
+		char id[ACCOUNT_ID_LENGTH + 1];
+		bool is_known, is_switched;
+	} grantee;
 };
 
 /* A shared folder of an IMAP source, for the readers of one domain. It is imported like a user with one folder. */
@@ -96,9 +101,10 @@ struct import_job {
 	struct map new_names;     /* by old name */
 	struct map old_names;     /* by new name, without the default domain */
 	struct map shares;        /* by internal name; import_shared.c guards them */
-	struct map group_folders; /* while checking: the internal names from import_groups.c */
+	struct map group_folders; /* the internal names from import_groups.c */
 	struct map inbox_ids;     /* the MAILBOXIDs of all INBOXes; import_rename.c lists and guards them */
 	bool has_inbox_ids;
+	bool has_group_folders;        /* some ACL in Roost named a group when the round began */
 	atomic_int default_sieve_port; /* what script_server.c has found there */
 	atomic_size_t done, placed;
 	atomic_uint noted_causes; /* of changed names (import_name_changes.c) */
@@ -150,11 +156,15 @@ struct import_user {
 	struct arena arena;                 /* all texts below, and the values of the maps */
 	struct fault why;
 	const char *name, *inbox, *server, *state;
-	bool is_shared;                /* it is a shared folder or tree, which the administrator imports */
-	bool is_in_roost;              /* the directory had the INBOX when the run began */
-	bool has_own_mail;             /* the INBOX has mail that is only here */
-	bool lacks_login;              /* the cluster has no password for the user, nor a link to LDAP or SQL */
-	bool lacks_old_name;           /* the account does not record the name at this source yet */
+	bool is_shared;           /* it is a shared folder or tree, which the administrator imports */
+	bool is_in_roost;         /* the directory had the INBOX when the run began */
+	bool has_own_mail;        /* the INBOX has mail that is only here */
+	bool lacks_login;         /* the cluster has no password for the user, nor a link to LDAP or SQL */
+	bool is_locked_by_source; /* `roost user import-logins` has disabled the account */
+	bool needs_record;        /* the account lacks the name at this source, or that the source serves it */
+	bool had_left_mail;       /* import_record_has_left_mail() */
+	bool is_switched_back;    /* by this run */
+	int64_t began_s;
 	bool is_switched;              /* Roost serves the user, so the import only adds */
 	bool is_locked;                /* no other run can change the state */
 	bool is_checking;              /* compare both sides, and change nothing in Roost or in the state */
@@ -353,9 +363,10 @@ bool import_mirrors(const struct import_user *u);
 
 /* import_switch.c. Find out whether the user is switched; with --switch-back, end that. */
 bool import_switch_load(struct import_user *u);
-/* Record the user's name at an IMAP source in their account, for `roost user compare`. */
+/* Record in the account that an IMAP source serves the user, and under which name. */
 bool import_switch_note_name(struct import_user *u);
 void import_switch_warn_of_login(const struct import_user *u);
+/* Without --force, this fails for a user who could not log in. */
 bool import_switch_record(struct import_user *u);
 
 /* import_shared.c. Add the shared folders that the user reads to the job. */
@@ -376,6 +387,9 @@ bool import_readers_have_work(struct import_user *u);
 
 /* import_groups.c. Find the folders in Roost whose readers depend on the members of a group. */
 bool import_groups_find_folders(struct import_job *j, struct fault *why);
+/* F's ACL at the source has a group, and the source still decides about it. The second is for the readers' step. */
+void import_groups_note_imported(struct import_user *u, const struct import_folder *f);
+bool import_groups_is_imported(const struct import_job *j, struct bytes internal);
 /* Whether such a folder might be open to the user in Roost, although the source does not list it for them. */
 bool import_groups_is_doubtful(const struct import_user *u, struct bytes internal);
 

@@ -9,6 +9,7 @@
 #include "domain.h"
 #include "factors.h"
 #include "guess_counts.h"
+#include "import_record.h"
 #include "json_values.h"
 #include "registry_remote.h"
 #include "rules_view.h"
@@ -46,6 +47,9 @@ static void print_login(struct summary *s, struct registry_txn *t, const struct 
 	             : is_disabled        ? ", disabled"
 	             : is_held            ? ", held after a restore"
 	                                  : "");
+	if (import_record_is_locked_by_source(a))
+		printer_text(s->out,
+		             "disabled by: `roost user import-logins`, because the old server refuses the login\n");
 	printer_field(s->out, "domain_suspended", cell_bool(is_suspended));
 	if (is_suspended)
 		printer_text(s->out, "domain: suspended, so the user cannot log in\n");

@@ -1,13 +1,17 @@
 /* cmd_user_import_logins.c - `roost user import-logins [FILE]`: copies users_file, or a passwd-file of Dovecot, into
- * the cluster. Until a user is switched, their password follows the passwd-file, unless it was set in Roost. */
+ * the cluster. Until a user is switched, their password follows the passwd-file, unless it was set in Roost, and so
+ * does a lock (login_locks.h). */
+#include <stdio.h>
+
 #include "account_login.h"
 #include "added_domain.h"
 #include "cmd_user.h"
 #include "command.h"
+#include "confirmation.h"
 #include "daemon_features.h"
 #include "domain.h"
 #include "import_record.h"
-#include "login_file.h"
+#include "login_locks.h"
 #include "password_hash.h"
 #include "registry_remote.h"
 #include "registry_secrets.h"
@@ -45,6 +49,22 @@ static enum file_login_outcome follow_passwd_file(const struct file_login *l, st
 	return LOGIN_UPDATED;
 }
 
+/* KEY is NULL for a line of a passwd-file. */
+static enum file_login_outcome import_password(const struct file_login *l, struct registry_txn *t,
+                                               const struct account *a, const struct users_key *key)
+{
+	const bool has_password = account_login_hash(t, a)[0] != '\0';
+
+	if (!has_password && source_account_is_bound(a))
+		return LOGIN_EXTERNAL;
+	if (l->hash.n == 0)
+		return LOGIN_LOCKED;
+	if (has_password)
+		return key != NULL ? LOGIN_KEPT : follow_passwd_file(l, t, a);
+	(key != NULL ? account_adopt_login : account_set_source_login)(t, a, l->hash);
+	return LOGIN_IMPORTED;
+}
+
 static bool import_login(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct file_login *l = arg;
@@ -58,28 +78,31 @@ static bool import_login(void *arg, struct registry_txn *t, struct fault *why)
 	struct fault problem;
 
 	l->outcome = LOGIN_KEPT;
+	l->access = ACCESS_UNCHANGED;
 	l->added_domain = false;
+	l->account_id[0] = '\0';
+	l->former_file = 0;
 	/* Its account may have been renamed or deleted since, and the name may be somebody else's. */
 	if (has_key && account_is_imported(t, config, l->name, stored_key))
 		return true;
+	if (l->needs_account && !login_account_find(t, config, l->name, &a)) {
+		login_file_fail(l, "the login is locked and has no hash, like that of a system account");
+		return true;
+	}
 	if ((!login_account_find(t, config, l->name, &a) && !strict_check_name(t, config, l->name, &problem)) ||
 	    !login_account_make(t, config, l->name, &a, &problem)) {
 		login_file_fail(l, problem.what);
 		return true;
 	}
 	l->added_domain = !had_domain && domain_exists(t, domain);
-	if (account_login_hash(t, &a)[0] == '\0') {
-		if (source_account_is_bound(&a)) {
-			l->outcome = LOGIN_EXTERNAL;
-			return true;
-		}
-		(has_key ? account_adopt_login : account_set_source_login)(t, &a, l->hash);
-		l->outcome = LOGIN_IMPORTED;
-	} else if (!has_key) {
-		l->outcome = follow_passwd_file(l, t, &a);
-	}
+	(void)snprintf(l->account_id, sizeof(l->account_id), "%s", a.id);
+	l->outcome = import_password(l, t, &a, has_key ? &key : NULL);
+	if (l->outcome == LOGIN_EXTERNAL)
+		return true;
 	if (has_key)
 		account_note_imported(t, config, l->name, stored_key);
+	else
+		login_locks_follow(l, t, &a);
 	return true;
 }
 
@@ -113,7 +136,9 @@ static void refuse_unknown_hashes(struct login_file *f)
 			continue;
 		are_known = !has_asked && daemon_features_check_hash(f->config, l->hash, &why);
 		has_asked = true;
-		if (!are_known)
+		if (!are_known && l->lock != NULL)
+			l->hash = l->password = BYTES_NONE;
+		else if (!are_known)
 			login_file_fail(l, why.what);
 	}
 }
@@ -138,6 +163,25 @@ static void report_problems(const struct login_file *f, struct printer *out)
 	}
 }
 
+static void report_access(const struct login_file *f, const struct file_login *l, struct printer *out)
+{
+	static const struct {
+		const char *result, *text;
+	} notes[ACCESS_RESULTS] = {
+		[ACCESS_DISABLED] = { "disabled", "is disabled, because " },
+		[ACCESS_ENABLED] = { "enabled", "is enabled again, because the file no longer locks them" },
+		[ACCESS_STAYS_ENABLED] = { "stays_enabled", "is switched, and so stays enabled although " },
+		[ACCESS_STAYS_DISABLED] = { "stays_disabled",
+		                            "is switched, and so stays disabled until `roost user enable`" },
+	};
+
+	if (l->access == ACCESS_UNCHANGED)
+		return;
+	PRINTER_ROW(out, cell_number(l->line), cell_text(l->name), cell_str(notes[l->access].result));
+	printer_text(out, "%s:%u: %.*s %s%s\n", f->path, l->line, BYTES_FMT(l->name), notes[l->access].text,
+	             l->lock != NULL ? l->lock : "");
+}
+
 /* These names are those of accounts, so they are no passwords. */
 static void report_notes(const struct login_file *f, struct printer *out)
 {
@@ -159,6 +203,7 @@ static void report_notes(const struct login_file *f, struct printer *out)
 	for (size_t i = 0; i < f->count; i++) {
 		const struct file_login *l = f->logins[i];
 
+		report_access(f, l, out);
 		if (notes[l->outcome].result == NULL)
 			continue;
 		PRINTER_ROW(out, cell_number(l->line), cell_text(l->name), cell_str(notes[l->outcome].result));
@@ -186,8 +231,18 @@ static size_t count_hashes_without_scram(const struct login_file *f)
 	return count;
 }
 
-static int report(const struct login_file *f, struct printer *out)
+static size_t count_disabled(const struct login_file *f, const struct missing_logins *missing)
 {
+	size_t count = missing->disabled;
+
+	for (size_t i = 0; i < f->count; i++)
+		count += f->logins[i]->access == ACCESS_DISABLED;
+	return count;
+}
+
+static int report(const struct login_file *f, const struct missing_logins *missing, struct printer *out)
+{
+	const size_t disabled = count_disabled(f, missing);
 	size_t counts[LOGIN_OUTCOMES] = { 0 }, kept;
 
 	for (size_t i = 0; i < f->count; i++)
@@ -195,6 +250,8 @@ static int report(const struct login_file *f, struct printer *out)
 	kept = counts[LOGIN_KEPT] + counts[LOGIN_SET_IN_ROOST] + counts[LOGIN_SWITCHED];
 	report_problems(f, out);
 	report_notes(f, out);
+	login_locks_report_missing(f, missing, out);
+	printer_field(out, "disabled", cell_number(disabled));
 	printer_field(out, "imported", cell_number(counts[LOGIN_IMPORTED]));
 	printer_field(out, "updated", cell_number(counts[LOGIN_UPDATED]));
 	printer_field(out, "kept", cell_number(kept));
@@ -204,6 +261,10 @@ static int report(const struct login_file *f, struct printer *out)
 	printer_text(out, "%zu imported, ", counts[LOGIN_IMPORTED]);
 	if (counts[LOGIN_UPDATED] > 0)
 		printer_text(out, "%zu updated, ", counts[LOGIN_UPDATED]);
+	if (disabled > 0)
+		printer_text(out, "%zu disabled, ", disabled);
+	if (counts[LOGIN_LOCKED] > 0)
+		printer_text(out, "%zu locked without a hash, ", counts[LOGIN_LOCKED]);
 	printer_text(out, "%zu already in the cluster, %zu privileged and skipped, ", kept, counts[LOGIN_PRIVILEGED]);
 	if (counts[LOGIN_EXTERNAL] > 0)
 		printer_text(out, "%zu in LDAP or SQL and skipped, ", counts[LOGIN_EXTERNAL]);
@@ -212,7 +273,8 @@ static int report(const struct login_file *f, struct printer *out)
 	return counts[LOGIN_FAILED] > 0;
 }
 
-static bool read_and_import(const struct args *a, struct login_file *f, struct fault *why)
+static bool read_and_import(const struct args *a, struct login_file *f, struct missing_logins *missing,
+                            struct fault *why)
 {
 	struct registry_remote *r;
 	size_t position = 0;
@@ -222,10 +284,14 @@ static bool read_and_import(const struct args *a, struct login_file *f, struct f
 		if (!login_file_rename(f, pair, why))
 			return false;
 	}
+	if (args_has(a, "--deny") && !login_file_deny(f, args_text(a, "--deny"), why))
+		return false;
 	if (!login_file_read(f, why) || (r = registry_remote_open(a->config, NULL, why)) == NULL)
 		return false;
 	refuse_unknown_hashes(f);
-	ok = import_all(f, r, why);
+	ok = import_all(f, r, why) && login_locks_find_missing(f, r, missing, why);
+	if (count_disabled(f, missing) > 0)
+		confirmation_begin(CONFIRM_REVOCATION);
 	registry_remote_close(&r);
 	return ok;
 }
@@ -238,7 +304,9 @@ static int run_user_import_logins(const struct args *a)
 		                .path = a->count > 0 ? a->operands[0] : config_string(a->config, "users_file"),
 		                .default_scheme = args_has(a, "--scheme") ? args_text(a, "--scheme") : "CRYPT",
 		                .only_user = args_text(a, "--user"),
+		                .allows_removals = args_has(a, "--allow-removals"),
 		                .arena.is_secret = true };
+	struct missing_logins missing = { 0 };
 	struct fault why;
 	int status;
 
@@ -248,7 +316,7 @@ static int run_user_import_logins(const struct args *a)
 	}
 	if (!cluster_read(a->config, &cluster, &why))
 		return command_failed(&why);
-	status = read_and_import(a, &f, &why) ? report(&f, a->out) : command_failed(&why);
+	status = read_and_import(a, &f, &missing, &why) ? report(&f, &missing, a->out) : command_failed(&why);
 	cluster_fini(&cluster);
 	login_file_fini(&f);
 	return status;
@@ -267,6 +335,9 @@ const struct cli_command roost_user_import_logins = {
 	               "the imported one, and ends the user's sessions. Any other login that the cluster has is kept, and "
 	               "is named if the passwd-file differs.\n"
 	               "\n"
+	               "An unswitched user is disabled while the passwd-file locks them, or after their line is removed. "
+	               "They still receive mail. The command never enables a user whom an administrator has disabled.\n"
+	               "\n"
 	               "If some lines cannot be imported, the others still are, and the exit status is 1.",
 	.example = "roost user import-logins\n"
 	           "roost user import-logins /etc/dovecot/users",
@@ -275,6 +346,10 @@ const struct cli_command roost_user_import_logins = {
 		  .help = "Assume this scheme for passwords that name none. The default is `CRYPT`." },
 		{ .name = "--rename", .value = "OLD=NEW", .flags = OPTION_REPEATS,
 		  .help = "Import the login OLD under the name NEW." },
+		{ .name = "--deny", .value = "FILE", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "Also lock the users in FILE, which is that of a `passdb` with `deny = yes`." },
+		{ .name = "--allow-removals", .excludes = "--user",
+		  .help = "Disable the users whose lines are missing, even if the file seems incomplete." },
 		{ .name = "--user", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "Import only the login of this user." },
 		OPTION_JSON, OPTION_CLUSTER),

@@ -2,7 +2,12 @@
  * a password. */
 #include "login_file.h"
 
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <xxhash.h>
+
 #include "arena_grow.h"
+#include "clock.h"
 #include "domain.h"
 #include "file.h"
 #include "password_hash.h"
@@ -11,6 +16,11 @@
 #include "words.h"
 
 #define MAX_FILE_SIZE (256u << 20)
+#define NUMBER_OF_PIPES 1
+#define MYSQL_HASH_SIZE 41 /* with its '*', which is no lock */
+
+/* The fields after the hash in shadow(5). */
+enum { SHADOW_CHANGED, SHADOW_MIN, SHADOW_MAX, SHADOW_WARN, SHADOW_INACTIVE, SHADOW_EXPIRES, SHADOW_FIELDS };
 
 void login_file_fail(struct file_login *l, const char *problem)
 {
@@ -43,8 +53,8 @@ static bool is_privileged(const struct login_file *f, struct bytes name)
 	return cluster_server(f->cluster, name) != NULL || login_name_is_special(f->config, name);
 }
 
-/* REST follows the password in a passwd-file. Importing such a line would lift its restriction. */
-static bool check_unrestricted(struct bytes rest, struct fault *why)
+/* REST follows the password in a passwd-file. Returns the first of its extra fields that is among KEYS, or nothing. */
+static struct bytes find_extra_field(struct bytes rest, const char *keys)
 {
 	struct bytes word;
 
@@ -53,28 +63,105 @@ static bool check_unrestricted(struct bytes rest, struct fault *why)
 	while (typed_next_word(&rest, &word)) {
 		const struct bytes key = bytes_cut(&word, '=');
 
-		if (bytes_has_word(BYTES_LIT("nologin allow_nets allow_real_nets noauthenticate fail"), key))
-			return fault_set(why, FAULT_CLIENT, "the field %.*s is not supported", BYTES_FMT(key));
+		if (bytes_has_word(bytes_of(keys), key))
+			return key;
 	}
+	return BYTES_NONE;
+}
+
+/* Importing such a line would lift its restriction. */
+static bool check_unrestricted(struct bytes rest, struct fault *why)
+{
+	const struct bytes key = find_extra_field(rest, "allow_nets allow_real_nets noauthenticate");
+
+	return key.n == 0 || fault_set(why, FAULT_CLIENT, "the field %.*s is not supported", BYTES_FMT(key));
+}
+
+/* Whether REST, which follows the hash, is from /etc/shadow. DAYS gets -1 for an empty field. */
+static bool read_shadow_fields(struct bytes rest, int64_t days[SHADOW_FIELDS])
+{
+	for (size_t i = 0; i < SHADOW_FIELDS; i++) {
+		const bool is_last = bytes_find(rest, ':') == rest.n;
+		const struct bytes field = bytes_cut(&rest, ':');
+		uint64_t number = 0;
+
+		if (is_last || (field.n > 0 && !bytes_to_u64(field, INT32_MAX, &number)))
+			return false;
+		days[i] = field.n > 0 ? (int64_t)number : -1;
+	}
+	return typed_trim(rest).n == 0;
+}
+
+static bool has_shadow_expired(const int64_t days[SHADOW_FIELDS])
+{
+	const int64_t today = clock_wall_s() / 86400;
+
+	if (days[SHADOW_EXPIRES] >= 0 && today >= days[SHADOW_EXPIRES])
+		return true;
+	if (days[SHADOW_CHANGED] <= 0 || days[SHADOW_MAX] < 0 || days[SHADOW_INACTIVE] < 0)
+		return false;
+	return today > days[SHADOW_CHANGED] + days[SHADOW_MAX] + days[SHADOW_INACTIVE];
+}
+
+static bool is_plain_scheme(struct bytes scheme)
+{
+	return words_have(BYTES_LIT("PLAIN CLEAR CLEARTEXT"), bytes_cut(&scheme, '.'));
+}
+
+/* A '!' or '*' before the hash or its scheme locks it, but may also begin a password in plain text. Returns whether
+ * *TEXT is locked, and then removes the lock from it. */
+static bool cut_hash_lock(struct login_file *f, struct bytes *text)
+{
+	const size_t start = bytes_starts(*text, BYTES_LIT("{")) ? bytes_find(*text, '}') + 1 : 0;
+	const struct bytes scheme = start > 0 ? bytes_sub(*text, 1, start - 2) : bytes_of(f->default_scheme);
+	struct bytes hash = bytes_from(*text, start);
+
+	if (hash.n == 0 || (hash.p[0] != '!' && hash.p[0] != '*'))
+		return false;
+	if (hash.p[0] == '*' && hash.n == MYSQL_HASH_SIZE && bytes_find(hash, '$') == hash.n &&
+	    bytes_find(hash, '{') == hash.n)
+		return false;
+	while (hash.n > 0 && (hash.p[0] == '!' || hash.p[0] == '*'))
+		hash = bytes_from(hash, 1);
+	if (is_plain_scheme(scheme) && (start > 0 || !password_looks_like_hash(hash)))
+		return false;
+	*text = bytes_of(arena_printf(&f->arena, "%.*s%.*s", BYTES_FMT(bytes_sub(*text, 0, start)), BYTES_FMT(hash)));
 	return true;
+}
+
+/* *HASH and REST are the fields of a passwd-file after the name. */
+static void read_lock(struct login_file *f, struct file_login *l, struct bytes *hash, struct bytes rest)
+{
+	const struct bytes key = find_extra_field(rest, "nologin fail");
+	int64_t days[SHADOW_FIELDS];
+	const bool is_shadow = read_shadow_fields(rest, days);
+
+	if (cut_hash_lock(f, hash))
+		l->lock = "the hash is locked";
+	else if (key.n > 0)
+		l->lock = arena_printf(&f->arena, "the line has %.*s", BYTES_FMT(key));
+	else if (is_shadow && has_shadow_expired(days))
+		l->lock = "the account has expired";
+	l->needs_account = is_shadow && l->lock != NULL && !password_looks_like_hash(*hash);
 }
 
 /* As in Dovecot, a brace always begins a scheme. Even in a file of plain passwords, a hash is no password. */
 static bool has_default_scheme(const struct login_file *f, struct bytes text)
 {
-	struct bytes scheme = bytes_of(f->default_scheme);
-	const bool is_plain = words_have(BYTES_LIT("PLAIN CLEAR CLEARTEXT"), bytes_cut(&scheme, '.'));
+	const bool is_plain = is_plain_scheme(bytes_of(f->default_scheme));
 
 	return !bytes_starts(text, BYTES_LIT("{")) && !(is_plain && password_looks_like_hash(text));
 }
 
-/* REST follows the name. */
+/* REST follows the name. A lock holds even if the hash cannot be imported. */
 static bool read_hash(struct login_file *f, struct file_login *l, struct bytes rest, struct fault *why)
 {
-	const struct bytes text = l->is_of_users_file ? typed_before_remark(rest) : bytes_cut(&rest, ':');
+	struct bytes text = l->is_of_users_file ? typed_before_remark(rest) : bytes_cut(&rest, ':');
 	struct buffer given = { 0 }, stored = { 0 }, password = { 0 };
 	bool ok;
 
+	if (!l->is_of_users_file)
+		read_lock(f, l, &text, rest);
 	if (!l->is_of_users_file && has_default_scheme(f, text))
 		buffer_addf(&given, "{%s}", f->default_scheme);
 	buffer_add(&given, text);
@@ -85,7 +172,9 @@ static bool read_hash(struct login_file *f, struct file_login *l, struct bytes r
 	l->hash = arena_adopt(&f->arena, &stored);
 	l->password = arena_adopt(&f->arena, &password);
 	buffer_fini(&given);
-	return ok;
+	if (!ok)
+		l->hash = l->password = BYTES_NONE;
+	return ok || l->lock != NULL;
 }
 
 /* Two spellings of a name can be two people, and neither must get the other's account. */
@@ -112,7 +201,9 @@ static void add_line(struct login_file *f, struct bytes line, unsigned number)
 	*l = (struct file_login){ .file = f,
 		                  .name = new_name != NULL ? bytes_of(new_name) : arena_copy(&f->arena, name),
 		                  .line = number };
-	l->is_of_users_file = bytes_starts(typed_trim(line), BYTES_LIT("SCRAM-SHA-256$"));
+	if (map_get(&f->denied, spelled) != NULL)
+		l->lock = "--deny names the user";
+	l->is_of_users_file = l->lock == NULL && bytes_starts(typed_trim(line), BYTES_LIT("SCRAM-SHA-256$"));
 	f->logins = arena_grow(&f->arena, f->logins, f->count, &f->capacity, sizeof(l));
 	f->logins[f->count++] = l;
 	if (is_privileged(f, l->name) || is_privileged(f, spelled_login(f, l->name))) {
@@ -126,14 +217,47 @@ static void add_line(struct login_file *f, struct bytes line, unsigned number)
 	check_unique(f, l);
 }
 
+/* The caller frees CONTENT in either case. */
+static bool open_login_text(const char *path, struct buffer *content, struct typed_text *text_r, struct fault *why)
+{
+	if (!file_read_all(path, MAX_FILE_SIZE, content, NULL, why))
+		return false;
+	return typed_text_open(text_r, buffer_bytes(content), path, why) || typed_text_fault(text_r, why);
+}
+
+bool login_file_deny(struct login_file *f, const char *path, struct fault *why)
+{
+	struct buffer content = { 0 };
+	struct typed_text text;
+	struct bytes line;
+	const bool ok = open_login_text(path, &content, &text, why);
+
+	while (ok && typed_text_entry(&text, &line))
+		(void)map_put(&f->denied, spelled_login(f, typed_trim(bytes_cut(&line, ':'))), f);
+	buffer_fini(&content);
+	return ok;
+}
+
+/* The API passes each request's text as /dev/stdin, which may be a file without a name. */
+static void identify_login_file(struct login_file *f)
+{
+	char *path = realpath(f->path, NULL);
+	struct stat status;
+
+	f->is_pipe = path == NULL || stat(path, &status) != 0 || !S_ISREG(status.st_mode);
+	f->number = f->is_pipe ? NUMBER_OF_PIPES : (XXH3_64bits(path, bytes_of(path).n) >> 24) | 2;
+	free(path);
+}
+
 bool login_file_read(struct login_file *f, struct fault *why)
 {
 	struct buffer content = { 0 };
 	struct typed_text text;
 	struct bytes line;
-	const bool ok = file_read_all(f->path, MAX_FILE_SIZE, &content, NULL, why) &&
-	                (typed_text_open(&text, buffer_bytes(&content), f->path, why) || typed_text_fault(&text, why));
+	const bool ok = open_login_text(f->path, &content, &text, why);
 
+	identify_login_file(f);
+	f->lacks_last_line_break = !bytes_ends(buffer_bytes(&content), BYTES_LIT("\n"));
 	while (ok && typed_text_entry(&text, &line))
 		add_line(f, line, text.line);
 	buffer_fini(&content);
@@ -146,5 +270,6 @@ void login_file_fini(struct login_file *f)
 {
 	map_fini(&f->by_user);
 	map_fini(&f->new_names);
+	map_fini(&f->denied);
 	arena_fini(&f->arena);
 }

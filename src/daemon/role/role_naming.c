@@ -84,6 +84,23 @@ static bool keeps_admins_mail_private(const struct role *r)
 	return acl_keeps_admins_mail_private(r->config, r->class->kind == ROSTER_MEMBER);
 }
 
+/* Whether a person can log in at this frontend only with a password that the cluster stores. */
+static bool has_only_cluster_logins(const struct role *r)
+{
+	static const char *const other_ways[] = { "oauth_jwks_file", "oauth_jwks_url", "oauth_introspection_url",
+		                                  "tls_login_ca_file" };
+
+	if (r->class->kind != ROSTER_FRONTEND || r->users == NULL || users_has_people(r->users))
+		return false;
+	for (size_t i = 0; i < sizeof(other_ways) / sizeof(other_ways[0]); i++) {
+		if (config_string(r->config, other_ways[i]) != NULL)
+			return false;
+	}
+	if (!bytes_equal_str(bytes_of(config_string(r->config, "account_source")), "none"))
+		return false;
+	return !bytes_equal_str(bytes_of(config_string(r->config, "sasl_pwcheck_method")), "saslauthd");
+}
+
 static bool has_published_reloadable_keys(struct registry_txn *t)
 {
 	const struct config *config = naming.role->config;
@@ -92,6 +109,8 @@ static bool has_published_reloadable_keys(struct registry_txn *t)
 	if (naming.role->class->kind == ROSTER_FRONTEND && !lookup_rules_are_in(t, own, config))
 		return false;
 	if (naming.role->class->kind == ROSTER_FRONTEND && !older_daemons_are_in(t, own))
+		return false;
+	if (json_get_flag(own, NAMING_ONLY_CLUSTER_LOGINS) != has_only_cluster_logins(naming.role))
 		return false;
 	return json_get_flag(own, NAMING_STRICT) == strict_accounts(config) &&
 	       json_get_flag(own, NAMING_ADMINS_MAIL_PRIVATE) == keeps_admins_mail_private(naming.role);
@@ -125,6 +144,7 @@ static bool publish_rules(void *arg, struct registry_txn *t, struct fault *why)
 	                          config_switch(config, "restrict_backends"));
 	registry_set_flag(own, NAMING_STRICT, strict_accounts(config));
 	registry_set_flag(own, NAMING_ADMINS_MAIL_PRIVATE, keeps_admins_mail_private(naming.role));
+	registry_set_flag(own, NAMING_ONLY_CLUSTER_LOGINS, has_only_cluster_logins(naming.role));
 	if (should_adopt(t))
 		naming_adopt(t, config);
 	if (should_switch_strictness(t))

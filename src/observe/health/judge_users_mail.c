@@ -46,6 +46,24 @@ static void judge_stopped_forwarding(struct health *h, struct health_server *s)
 		"Their mail is kept. Raise sieve_max_redirects and keep sieve_max_actions above it, or remove addresses with `roost user forward`.");
 }
 
+static void judge_hidden_mail(struct health *h, const struct health_server *s)
+{
+	const json_t *hidden = json_object_get(s->serving->page, "hidden_mail");
+	const json_t *names = json_object_get(hidden, "names");
+	const long long count = health_number(hidden, "count");
+	const char *text;
+
+	if (count == 0)
+		return;
+	text = health_say(h, "%lld unswitched user%s on %s cannot see mail that Roost has received for them: %s", count,
+	                  count == 1 ? "" : "s", s->name, health_join_names(h, names, false));
+	health_add(
+		h,
+		(struct health_finding){
+			HEALTH_WARNING, PROBLEM_mail_hidden, s->name, text,
+			"Switch them with `roost import --switch`, or move that mail to the old server. If they already work in Roost, run `roost user switch NAME` or `roost user switch --all`." });
+}
+
 static void judge_waiting_mailboxes(struct health *h, struct health_daemon *f)
 {
 	const json_t *waiting = json_object_get(f->page, "waiting_mailboxes");
@@ -78,7 +96,9 @@ void judge_users_mail(struct health *h)
 	HEALTH_EACH (d, h->daemons, h->daemon_count)
 		judge_lost_forwards(h, d);
 	HEALTH_EACH (s, h->servers, h->server_count) {
-		if (s->serving != NULL)
-			judge_stopped_forwarding(h, s);
+		if (s->serving == NULL)
+			continue;
+		judge_stopped_forwarding(h, s);
+		judge_hidden_mail(h, s);
 	}
 }

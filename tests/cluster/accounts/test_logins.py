@@ -146,7 +146,7 @@ def test_an_open_scram_exchange_does_not_outlive_the_password(m):
 def test_a_passwd_file_of_dovecot(m):
     report = import_lines(m, ["# a comment", f"bea:{BCRYPT}:1000:1000::/home/bea::userdb_quota_rule=*:storage=1G", f"ari:{ARGON2}", "pat:{PLAIN}hunter2",
                               "bad:$6$hunter2", f"off:{BCRYPT}::::::nologin", f"twin:{BCRYPT}", f"Twin:{BCRYPT}", f"anyone:{BCRYPT}", "hunter2"], status=1)
-    assert report["imported"] == 3 and [p["line"] for p in report["problems"]] == [5, 6, 7, 8, 9, 10]
+    assert (report["imported"], report["disabled"]) == (4, 1) and [p["line"] for p in report["problems"]] == [5, 7, 8, 9, 10]
     assert "hunter2" not in str(report)
     for name, password in ("bea", "U*U"), ("ari", "password"), ("pat", "hunter2"):
         expect(m, name, password, "ok")
@@ -154,7 +154,7 @@ def test_a_passwd_file_of_dovecot(m):
         assert scram(m, m.frontends[0], name, password) == ("ok" if name == "pat" else "no")
     assert results(m, "off", "U*U") == results(m, "twin", "U*U") == {"no"}
     assert not any(b"hunter2" in f.read_bytes() for f in pathlib.Path(m.dir, "mupdate").glob("registry*/data.mdb"))
-    assert (rcpt(m, "bea"), rcpt(m, "bad")) == ("250", "550")
+    assert (rcpt(m, "bea"), rcpt(m, "off"), rcpt(m, "bad")) == ("250", "250", "550")
 
 
 def notes(report):

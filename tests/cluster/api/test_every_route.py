@@ -244,6 +244,7 @@ LOCAL = {
     "It reads or writes the operator's files": "export, import, import-site, mupdate export, mupdate import",
     "It connects to a server that the operator names": "sieve audit, user compare",
     "It completes a restore, which has made all tokens expire": "adopt-storage",
+    "It replaces the last step of an import": "user switch",
     "It vouches for the clock of this host": "clock confirm",
     "It vouches for the files of the hosts": "config confirm",
     "It vouches for the software of the hosts": "crash retry",

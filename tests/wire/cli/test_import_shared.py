@@ -7,7 +7,7 @@ import pytest
 
 from imap_source import SECRET, Folder, Source, mail
 from importing import Importer, write_cli_conf
-from roost import PASSWORD, Murder
+from roost import PASSWORD, Murder, wait_for
 
 NUMBERS = itertools.count()
 DOMAINS = {"virtdomains": "userid", "defaultdomain": "example.org"}
@@ -107,6 +107,12 @@ def test_each_reader_gets_their_own_rights_if_nobody_can_read_the_acl(team):
     assert {"Shared Folders/Team/Projects/X", "Shared Folders/_user/admin"} <= team.folders(user=team.eve)
     del team.old.users[team.bob]["Public/Projects/X"]
     assert "cannot read it at the source any more" in team.copy(team.bob, "--check", status=1)
+    team.copy(team.bob)
+    assert team.rights(team.bob, here) == ""
+    team.copy(team.bob, "--check")
+    team.old.users[team.bob]["Public/Projects/X"] = team.old.users[team.ann]["Public/Projects/X"].as_seen_with("lr")
+    team.copy(team.bob)
+    assert team.rights(team.bob, here) == "lr"
 
 
 def test_readers_are_switched_one_after_another(team):
@@ -240,12 +246,61 @@ def test_a_missing_member_of_a_denied_group_is_found(team):
     assert f"with all their members: {group}" in team.copy(team.ann, "--check", status=1)
     team.run("create", group, command="group")
     assert team.client("admin").create(f"Own@{team.domain}")[0] == team.client("admin").setacl(f"Own@{team.domain}", "group:" + group, "lr")[0] == "OK"
-    team.copy(team.ann, team.bob)
+    team.copy(team.ann)
+    team.copy(team.bob)
     said = team.copy(team.bob, "--switch", status=1)
-    assert said.count("DIFFERS:") == 1 and "Shared Folders/All: DIFFERS: the user can read it in Roost, but not at the source" in said
+    assert "Own" not in said and "Shared Folders/All: DIFFERS: the user can read it in Roost, but not at the source" in said
     team.run("add", group, team.bob, command="group")
     assert "is switched" in team.copy(team.bob, "--switch")
     team.copy(team.ann, "--check", "--skip", "Public")
+
+
+def test_a_shared_folder_is_closed_while_the_source_hides_it(team):
+    public, group, here = Folder({1: "salaries"}), "interns@" + team.domain, "Shared Folders/Staff"
+    public.acl = f'anyone lrs ${group} "" {team.ann} lrsa'
+    team.share("Public/Staff", public, ann="lrsa", eve="lrs")
+    team.run("create", group, command="group")
+    everybody = team.ann, team.bob, team.eve
+
+    def rights():
+        return [team.rights(user, here) for user in everybody]
+    assert f"check the members of its groups: {team.bob}\n" in team.copy(*everybody)
+    assert rights() == ["lrsa", "", "lrs"]
+    assert "is closed" not in team.copy(*everybody, "--mirror") + team.copy(*everybody, "--check")
+    assert rights() == ["lrsa", "", "lrs"]
+    team.share("Public/Staff", public, bob="lrs")
+    del team.old.users[team.eve]["Public/Staff"]
+    team.copy(team.bob)
+    assert "is closed to the user" in team.copy(team.eve)
+    assert rights() == ["lrsa", "lrs", ""]
+
+
+def test_a_users_folder_opens_only_to_the_members_whom_the_source_admits(team):
+    inbox, group, here = team.old.users[team.ann]["INBOX"], "staff@" + team.domain, "Other Users/ann"
+    everybody = team.ann, team.bob, team.eve, team.add_user("zoe@" + team.domain)
+    team.copy(*everybody)
+    team.run("create", group, *everybody[:3], command="group")
+    inbox.acl = f"${group} lrs"
+    team.share(f"Shared/{team.ann}", inbox, bob="lrs")
+    team.copy(*everybody)
+    assert [team.rights(user, here) for user in everybody[1:]] == ["lrs", "", ""] and "r" in team.rights(team.ann, "INBOX")
+    team.run("add", group, everybody[3], command="group")
+    wait_for(lambda: team.rights(everybody[3], here) == "lrs", "the new member is known")
+    assert "can read it in Roost, but not at the source" in team.copy(*everybody, "--check", status=1)
+    team.copy(*everybody)
+    assert [team.rights(user, here) for user in everybody[1:]] == ["lrs", "", ""]
+    team.copy(*everybody, "--check")
+
+
+def test_another_source_and_a_switched_reader_cause_no_closing(team):
+    public, here = Folder({1: "a"}), "Shared Folders/All"
+    team.run("create", "all@" + team.domain, command="group")
+    public.acl = f'anyone lrs $all@{team.domain} "" {team.ann} lrsa'
+    team.copy(team.eve, "--switch")
+    team.share("Public/All", public, ann="lrsa")
+    team.copy(team.ann, team.eve)
+    team.copy(team.bob, team.add_user("zoe@" + team.domain))
+    assert team.rights(team.eve, here) == team.rights(team.bob, here) == "lrs"
 
 
 def test_compare_finds_the_state_of_a_user_of_the_default_domain(team, tmp_path):

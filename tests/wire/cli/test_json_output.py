@@ -131,12 +131,13 @@ def test_logins(site):
     logins = pathlib.Path(site.dir, "logins")
     logins.write_text("lena:{PLAIN}secret\n")
     assert result(site, "user", "import-logins", logins) == {"problems": [], "notes": [], "imported": 1, "updated": 0, "kept": 0, "privileged": 0,
-                                                             "external": 0, "failed": 0}
+                                                             "external": 0, "failed": 0, "missing": [], "disabled": 0}
     no_rules = {"forwarding": [], "forwarding_stopped": False, "forwarding_problem": None, "reply": "off"}
     assert result(site, "user", "disable", "lena") == {"user": "lena", "disabled": True, "sessions": [], **no_rules, "pause_code": "disabled",
                                                        "pause": "the user is disabled"}
     assert result(site, "user", "leave", "lena")["groups"] == []
     assert result(site, "user", "blocked") == {"users": [{"name": "lena", "held": False, "disabled": True}]}
+    assert result(site, "user", "switch", "lena") == {"switched": 1}
     assert result(site, "user", "confirm", "--all") == {"confirmed": 0, "disabled": 0}
     assert result(site, "user", "enable", "lena") == {"user": "lena", "disabled": False, **no_rules, "pause_code": None, "pause": None}
     assert run(site, "user", "app-password", "add", "lena", "phone").returncode == 0

@@ -4,7 +4,9 @@
 
 #define DIRECTORY_LIST_MS 120000
 
-/* A grant to a group in a user's folder is left out, because its owner may have added it in Roost. */
+/* Guards the job's group folders. Its address is the value of those that this run has imported. */
+static pthread_mutex_t group_folders_lock = PTHREAD_MUTEX_INITIALIZER;
+
 static void note_group_folder(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
 {
 	struct import_job *j = arg;
@@ -16,14 +18,33 @@ static void note_group_folder(void *arg, struct bytes name, struct bytes locatio
 	if (!is_active || !mailbox_is_mail(acl))
 		return;
 	while (acl_next(&acl, &identifier, &rights)) {
-		if (acl_is_group(identifier) && (is_shared || identifier.p[0] == '-'))
+		if (!acl_is_group(identifier))
+			continue;
+		/* The owner may have added a grant in Roost, so it counts only if this run finds it at the source. */
+		if (is_shared || identifier.p[0] == '-')
 			(void)map_put(&j->group_folders, name, j);
+		j->has_group_folders = true;
 	}
 }
 
 bool import_groups_find_folders(struct import_job *j, struct fault *why)
 {
-	return j->source->has_keys || cluster_list(j->config, BYTES_NONE, DIRECTORY_LIST_MS, note_group_folder, j, why);
+	/* A run closes only folders that it has imported for another user. */
+	if (j->source->has_keys || (!j->is_checking && j->account_count < 2))
+		return true;
+	return cluster_list(j->config, BYTES_NONE, DIRECTORY_LIST_MS, note_group_folder, j, why);
+}
+
+void import_groups_note_imported(struct import_user *u, const struct import_folder *f)
+{
+	(void)pthread_mutex_lock(&group_folders_lock);
+	(void)map_put(&u->job->group_folders, bytes_of(f->internal), &group_folders_lock);
+	(void)pthread_mutex_unlock(&group_folders_lock);
+}
+
+bool import_groups_is_imported(const struct import_job *j, struct bytes internal)
+{
+	return map_get(&j->group_folders, internal) == &group_folders_lock;
 }
 
 bool import_groups_is_doubtful(const struct import_user *u, struct bytes internal)

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "import_rights.h"
+#include "import_closing.h"
 #include "import_wishes.h"
 
 #define FOREIGN_TABLE "foreign"
@@ -190,6 +190,44 @@ static bool read_rights_here(struct import_user *u, const struct import_folder *
 	return import_link_run(&u->own, take_rights_here, rights_r, &u->why) || !import_has_lost_backend(u);
 }
 
+/* The administrator's link then leads to the server of the folder that was visited last. */
+static bool connect_as_admin(struct reader_walk *w)
+{
+	struct import_user *u = w->user;
+
+	import_link_close(&u->admin);
+	u->admin.asker = imap_admin_open(u->job->config, w->at, &u->names, &u->why);
+	return u->admin.asker != NULL;
+}
+
+/* The source does not list F for the user, who has RIGHTS in Roost. */
+static bool may_close(const struct import_user *u, acl_rights_t rights)
+{
+	return !u->is_checking && !u->is_switched && (rights & LISTED_RIGHTS) == LISTED_RIGHTS;
+}
+
+static bool close_to_reader(struct reader_walk *w, const struct import_folder *f)
+{
+	if (!connect_as_admin(w) || !import_closing_set(w->user, f, true))
+		return fault_context(&w->user->why, "%s", f->shown);
+	import_decision(
+		w->user, f,
+		"is closed to the user in Roost, because the source does not show it to them; check its rights and groups");
+	return true;
+}
+
+/* The source shows F to the user, so an earlier closing ends. */
+static bool read_rights_when_open(struct reader_walk *w, const struct import_folder *f, acl_rights_t *rights_r)
+{
+	struct import_user *u = w->user;
+
+	if (!read_rights_here(u, f, rights_r))
+		return false;
+	if (u->is_checking || (*rights_r & ACL_READ) != 0)
+		return true;
+	return connect_as_admin(w) && import_closing_set(u, f, false) && read_rights_here(u, f, rights_r);
+}
+
 static bool report_absent(struct import_user *u, const struct import_folder *f)
 {
 	if (u->is_checking && f->kind == IMPORT_SHARED)
@@ -223,7 +261,7 @@ static bool carry_folder(struct reader_walk *w, struct import_folder *f)
 		return report_absent(u, f);
 	if (!u->is_in_roost)
 		return true;
-	if (!read_rights_here(u, f, &rights))
+	if (!read_rights_when_open(w, f, &rights))
 		return false;
 	if (u->is_checking && f->rights != 0 && ((rights ^ f->rights) & COMPARED_RIGHTS) != 0)
 		import_difference(u, f, "the user's rights: %s at the source, %s in Roost",
@@ -247,6 +285,8 @@ static bool check_ended_access(struct reader_walk *w, struct import_folder *f, b
 	*is_ended_r = (rights & ACL_READ) == 0;
 	if (*is_ended_r || u->is_switched)
 		return true;
+	if (may_close(u, rights))
+		return close_to_reader(w, f);
 	if (u->is_checking)
 		import_difference(u, f, "the user cannot read it at the source any more, but can in Roost");
 	else
@@ -289,9 +329,9 @@ static bool check_group_folder(struct reader_walk *w, struct import_folder *f)
 		return false;
 	if ((rights & ACL_READ) == 0)
 		return true;
-	import_link_close(&u->admin);
-	if (!import_link_to_cluster(&u->admin, u->job->config, w->at, NULL, &u->why) ||
-	    !import_push_has_made(u, f, &is_imported))
+	if (!u->is_checking)
+		return !may_close(u, rights) || close_to_reader(w, f);
+	if (!connect_as_admin(w) || !import_push_has_made(u, f, &is_imported))
 		return false;
 	if (is_imported)
 		import_difference(
@@ -311,6 +351,9 @@ static bool check_group_folders(struct reader_walk *w, const struct map *table)
 		struct import_folder f = { .kind = IMPORT_SHARED };
 
 		if (!u->is_in_roost || !import_groups_is_doubtful(u, entry.key))
+			continue;
+		/* Any other folder may have come from another server. */
+		if (!u->is_checking && !import_groups_is_imported(u->job, entry.key))
 			continue;
 		f.internal = arena_str(&u->arena, entry.key);
 		f.target = import_names_external(u, f.internal, false);
@@ -378,7 +421,8 @@ bool import_readers(struct import_user *u)
 bool import_readers_have_work(struct import_user *u)
 {
 	struct map table = { 0 };
-	const bool has_work = u->foreign_count > 0 || (u->is_in_roost && u->job->group_folders.n > 0) ||
+	const bool may_be_in_group = u->is_in_roost || !u->is_checking;
+	const bool has_work = u->foreign_count > 0 || (may_be_in_group && u->job->has_group_folders) ||
 	                      !import_table_load(u, FOREIGN_TABLE, &table) || table.n > 0;
 
 	map_fini(&table);

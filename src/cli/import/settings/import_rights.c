@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "import_closing.h"
 #include "import_files.h"
 
 #include "arena_grow.h"
@@ -208,7 +209,7 @@ static void add_source_entry(struct source_acl *acl, struct bytes identifier, st
 	else if (!cursor_take_nocase(&c, BYTES_LIT("user=")))
 		is_role = words_have(BYTES_LIT("owner administrators"), cursor_rest(&c));
 	e.name = e.class <= GRANTEE_AUTHENTICATED ? BYTES_NONE : arena_copy(&acl->arena, cursor_rest(&c));
-	e.rights = acl_rights_foreign(NULL, letters, e.is_denial);
+	e.rights = acl_rights_foreign(NULL, letters, e.is_denial) & ~(e.is_denial ? CLOSING_MARK : 0);
 	if (is_role || (e.class == GRANTEE_USER && is_owner_at_source(acl->user, e.name))) {
 		note_restricted_owner(acl, &e);
 		return;
@@ -454,10 +455,11 @@ static void take_present_acl(void *arg, uint64_t number, const struct imap_value
 		const struct bytes name = bytes_from(v->text, is_denial);
 		const char *who = user_name_is_acl_keyword(name) ? arena_str(&acl->arena, name)
 		                                                 : spell_grantee(u, &acl->arena, name);
+		const acl_rights_t rights = acl_rights_foreign(NULL, v->next->text, false);
 
 		if (u->is_shared || !user_name_same(u->job->config, name, bytes_of(u->name)))
 			add_rights(acl->result, arena_printf(&acl->arena, "%s%s", is_denial ? "-" : "", who),
-			           acl_rights_foreign(NULL, v->next->text, false));
+			           is_denial ? import_closing_strip(rights) : rights);
 	}
 }
 

@@ -16,6 +16,7 @@ acl_rights_t import_rights_in(const void *value);
 /* Entries that cannot be carried over are reported. False: the connection to the source is lost, or a file is
  * unreadable. */
 bool import_rights_of_source(struct import_user *u, const struct import_folder *f, struct import_rights *rights_r);
+/* The result omits closings (import_closing.h). */
 bool import_rights_here(struct import_user *u, const struct import_folder *f, struct import_rights *rights_r);
 /* RIGHTS as letters. */
 const char *import_rights_letters(struct arena *a, acl_rights_t rights);

@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "import_rights.h"
+#include "import_closing.h"
 #include "import_wishes.h"
 
 #include "special_use.h"
@@ -66,7 +66,7 @@ static bool collect_rights(struct import_wishes *w, const struct import_folder *
 {
 	struct import_user *u = w->user;
 	struct import_rights source = { 0 }, here = { 0 };
-	bool ok = import_rights_of_source(u, f, &source);
+	bool ok = import_rights_of_source(u, f, &source) && import_closing_prepare(u, f, &source);
 	const bool is_of_readers = source.is_partial && u->account->share != NULL;
 
 	if (ok && f->is_here && (is_of_readers || import_wishes_need_present(w)))

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'import_closing.c',
   'import_groups.c',
   'import_readers.c',
   'import_rights.c',

@@ -108,6 +108,11 @@ PROBLEM(forwarding_stopped, AS_WARNING | AS_NOTICE, NO_EFFECT,
 	"Users [forward](sieve.md#the-out-of-office-reply-and-forwarding) to more addresses than `sieve_max_redirects` "
 	"or `sieve_max_actions` allows, so none of their mail is forwarded. If the limit is 0, this is a notice.")
 
+PROBLEM(mail_hidden, AS_WARNING, USERS_SOME | MAIL_DELAYED,
+	"Unswitched users on {} have mail in Roost", "No mail on {} waits for a switch",
+	"Roost has received mail for imported users whom their old server still serves. They cannot see it before "
+	"[their switch](import.md#the-switch), which ends this. So does removing that mail.")
+
 PROBLEM(sending_limited, AS_WARNING, USERS_SOME,
 	"{} has reached the limit on sending", "{} is below the limit on sending",
 	"A user, device or domain has reached [its limit](sending.md#limits) within an hour. Changing the limit, "

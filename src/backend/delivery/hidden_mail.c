@@ -1,0 +1,173 @@
+/* hidden_mail.c - the job that searches the folders of unswitched users for delivered mail.
+ *
+ * A delivery records nothing for it, so any master finds the same users. The registry has an index of unswitched
+ * users, and a site without any reads no mailbox. */
+#include "hidden_mail.h"
+
+#include <pthread.h>
+
+#include "arena_grow.h"
+#include "import.h"
+#include "import_record.h"
+#include "json.h"
+#include "registry.h"
+
+#define MAX_LISTED_HIDDEN 100
+#define HIDDEN_SEARCH_DELAY_MS 3000
+/* The interval grows with the number of unswitched users, so that the search stays a small load. */
+#define HIDDEN_SEARCH_INTERVAL_MS 5000
+#define HIDDEN_SEARCH_MS_PER_USER 10
+/* A delivered message is stored within this time of its date of arrival. An imported one has the source's date. */
+#define MAX_DELIVERY_S 10
+
+struct unswitched_user {
+	const char *name;
+	int64_t since_s;
+	bool has_left_mail;
+};
+
+struct unswitched_users {
+	const struct backend *backend;
+	struct arena arena;
+	struct unswitched_user *at;
+	size_t count, capacity;
+};
+
+struct hidden_list {
+	uint64_t term;
+	size_t count;
+	struct buffer names; /* JSON strings, separated by commas */
+};
+
+static pthread_mutex_t hidden_list_lock = PTHREAD_MUTEX_INITIALIZER;
+static struct hidden_list hidden_list;
+static atomic_size_t unswitched_count;
+
+static bool add_unswitched_user(void *arg, struct bytes id, const json_t *record)
+{
+	struct unswitched_users *users = arg;
+	struct account a;
+
+	account_from_record("", record, &a);
+	if (a.state != ACCOUNT_ACTIVE || import_record_source_since(&a) == 0)
+		return true;
+	if (!bytes_equal_nocase_str(bytes_of(users->backend->server), a.server))
+		return true;
+	users->at = arena_grow(&users->arena, users->at, users->count, &users->capacity, sizeof(*users->at));
+	users->at[users->count++] = (struct unswitched_user){ .name = arena_str(&users->arena, bytes_of(a.name)),
+		                                              .since_s = import_record_source_since(&a),
+		                                              .has_left_mail = import_record_has_left_mail(&a) };
+	return true;
+}
+
+static bool has_delivery_since(struct store_view *v, mailbox_id_t id, int64_t since_s)
+{
+	const struct bytes imported = store_view_value(v, id, 0, BYTES_LIT(IMPORT_USER), BYTES_LIT(IMPORT_LAST_UID));
+	struct view_messages it;
+	struct mailbox box;
+	struct message m;
+	uint64_t last_uid;
+	bool has = false;
+
+	if (store_view_mailbox_by_id(v, id, &box, NULL) != STORE_OK || !mailbox_is_mail(box.acl))
+		return false;
+	if (!bytes_to_u64(imported, IMPORT_UID_MAX, &last_uid))
+		last_uid = 0;
+	store_view_messages(v, id, (uint32_t)last_uid + 1, &it);
+	while (!has && view_messages_next(&it, &m))
+		has = m.internaldate >= since_s && m.savedate - m.internaldate <= MAX_DELIVERY_S;
+	view_messages_end(&it);
+	return has;
+}
+
+/* A script may have filed the mail into any folder. */
+static bool has_hidden_mail(struct store_view *v, const struct config *config, const struct unswitched_user *u)
+{
+	const struct names names = names_of(config, bytes_of(u->name), false);
+	struct buffer prefix = { 0 };
+	struct view_names it;
+	struct mailbox inbox;
+	struct bytes name;
+	mailbox_id_t id;
+	bool has = u->has_left_mail;
+
+	names_inbox(&names, bytes_of(u->name), &prefix);
+	if (!has && store_view_mailbox(v, buffer_bytes(&prefix), &inbox, NULL) == STORE_OK)
+		has = has_delivery_since(v, inbox.id, u->since_s);
+	buffer_add_u8(&prefix, '.');
+	store_view_names(v, buffer_bytes(&prefix), &it);
+	while (!has && view_names_next(&it, &name, &id))
+		has = has_delivery_since(v, id, u->since_s);
+	view_names_end(&it);
+	buffer_fini(&prefix);
+	return has;
+}
+
+static bool examine_unswitched_users(struct task *t, const struct unswitched_users *users, struct hidden_list *found)
+{
+	for (const struct unswitched_user *u = users->at; u < users->at + users->count; u++) {
+		struct store_view *v = task_may_continue(t) ? backend_view(t->backend, NULL) : NULL;
+
+		if (v == NULL)
+			return false;
+		if (has_hidden_mail(v, t->backend->cfg, u) && found->count++ < MAX_LISTED_HIDDEN) {
+			json_sep(&found->names);
+			json_add_text(&found->names, bytes_of(u->name));
+		}
+		store_view_close(&v);
+	}
+	return true;
+}
+
+static bool find_hidden_mail(struct task *t)
+{
+	struct unswitched_users users = { .backend = t->backend };
+	struct hidden_list found = { .term = background_term() };
+	struct registry_txn *txn = registry_read();
+	bool ok;
+
+	registry_list_tagged(txn, ACCOUNT_RECORDS, BYTES_LIT(IMPORT_SOURCE_TAG), BYTES_NONE, add_unswitched_user,
+	                     &users);
+	registry_end(&txn);
+	unswitched_count = users.count;
+	ok = users.count == 0 || examine_unswitched_users(t, &users, &found);
+	arena_fini(&users.arena);
+	if (!ok) {
+		buffer_fini(&found.names);
+		return false;
+	}
+	(void)pthread_mutex_lock(&hidden_list_lock);
+	buffer_fini(&hidden_list.names);
+	hidden_list = found;
+	(void)pthread_mutex_unlock(&hidden_list_lock);
+	return true;
+}
+
+static uint64_t hidden_search_interval_ms(const struct backend *b)
+{
+	const size_t count = unswitched_count;
+
+	return count > 0 ? HIDDEN_SEARCH_INTERVAL_MS + count * HIDDEN_SEARCH_MS_PER_USER : 0;
+}
+
+struct background_job hidden_mail = {
+	.name = "hidden-mail",
+	.run = find_hidden_mail,
+	.on_new_term = true,
+	.on_records = ACCOUNT_RECORDS,
+	.delay_ms = HIDDEN_SEARCH_DELAY_MS,
+	.interval_ms = hidden_search_interval_ms,
+};
+
+void hidden_mail_status_json(struct buffer *to)
+{
+	const uint64_t term = background_term();
+
+	(void)pthread_mutex_lock(&hidden_list_lock);
+	if (hidden_list.count > 0 && term != 0 && hidden_list.term == term) {
+		json_key(to, "hidden_mail");
+		buffer_addf(to, "{\"count\":%zu,\"names\":[%.*s]}", hidden_list.count,
+		            BYTES_FMT(buffer_bytes(&hidden_list.names)));
+	}
+	(void)pthread_mutex_unlock(&hidden_list_lock);
+}

@@ -1,0 +1,180 @@
+"""Until a user's switch, the old server decides about their login, and the status names mail that they cannot see."""
+import contextlib
+import itertools
+import smtplib
+
+import pytest
+
+from imap_source import SECRET, Folder, Source, mail
+from login import Client
+from roost import Murder, wait_for
+from watched import problems
+
+NUMBERS = itertools.count()
+HASH, WORD = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW", "U*U"
+
+
+def start_cluster():
+    m = Murder(users=(), backends={"backenda": ["backenda1", "backenda2"]}, site=True).start()
+    m.front = m.add_frontend({"privileged_accounts": "backenda"})
+    m.wait_master()
+    return m
+
+
+class Move:
+    """An old server with the users of a passwd-file."""
+
+    def __init__(self, m, path):
+        self.m, self.path, self.old, self.suffix = m, path, Source(), str(next(NUMBERS))
+        (path / "secret").write_text(SECRET)
+
+    def names(self, text):
+        return [name + self.suffix for name in text.split()]
+
+    def logins(self, lines, *options, end="\n", status=0):
+        (self.path / "passwd").write_text("\n".join(f"{name}:{line.replace('HASH', HASH)}" for name, line in lines.items()) + end)
+        return self.m.json("user", "import-logins", self.path / "passwd", *options, status=status)
+
+    def copy(self, name, *options, status=0):
+        self.old.users.setdefault(name, {"INBOX": Folder({1: "old"}), "Work": Folder({1: "work"}, validity=78)})
+        return self.m.roost("import", self.old.url, name, "--no-tls", "--no-sieve", "--master", "boss", "--password-file", self.path / "secret",
+                            "--state", self.path / "state", *options, status=status)
+
+    def logs_in(self, name, password=WORD, protocol="imap"):
+        with contextlib.closing(Client(self.m, protocol, port=getattr(self.m.front, protocol))) as c:
+            return c.login(name, password) == "ok"
+
+    def disabled(self):
+        return [user["name"] for user in self.m.json("user", "blocked")["users"] if user["name"].endswith(self.suffix)]
+
+    def deliver(self, address):
+        with smtplib.LMTP("127.0.0.1", self.m.front.lmtp, timeout=60) as lmtp:
+            lmtp.sendmail("sender@example.net", [address], mail("new"))
+
+    def wait_until_named(self, *names):
+        def named():
+            return sorted(problems(self.m.front).get(("mail_hidden", "backenda"), "").rpartition(": ")[2].replace(",", "").split())
+        wait_for(lambda: named() == list(names), f"the status names exactly {names}")
+
+
+@pytest.fixture
+def move(m, tmp_path):
+    with contextlib.closing((result := Move(m, tmp_path)).old):
+        yield result
+
+
+def test_the_sources_lock_holds_until_it_is_lifted(move, m):
+    ann, bob = move.names("ann bob")
+    move.logins({ann: "HASH", bob: "HASH"})
+    move.copy(ann)
+    phone = m.json("user", "app-password", "add", ann, "phone")["password"]
+    assert move.logs_in(ann) and move.logs_in(ann, phone)
+    assert move.logins({ann: "!HASH", bob: "HASH"})["disabled"] == 1
+    assert not move.logs_in(ann) and not move.logs_in(ann, phone, "pop3") and move.logs_in(bob)
+    move.old.users[ann]["INBOX"].bodies[2] = mail("later")
+    assert "1 copied" in move.copy(ann)
+    assert [note["result"] for note in move.logins({ann: "HASH", bob: "HASH"})["notes"]] == ["enabled"]
+    assert move.logs_in(ann)
+    move.logins({ann: "HASH::::::nologin", bob: "HASH"})
+    assert "pauses their forwarding" in move.copy(ann, "--switch")
+    move.deliver(ann)
+    assert [note["result"] for note in move.logins({ann: "HASH", bob: "HASH"})["notes"]] == ["stays_disabled"]
+    m.roost("user", "enable", ann)
+    assert [note["result"] for note in move.logins({ann: "*", bob: "HASH"})["notes"]] == ["stays_enabled"]
+    assert move.logs_in(ann)
+
+
+def test_each_form_of_a_lock(move):
+    locks = ["*", "!", "!!", "*LK*HASH", "{CRYPT}!HASH", "!{BLF-CRYPT}HASH", "HASH::::::nologin=y", "HASH::::::fail", "HASH::::::allow_nets=::1 nologin",
+             "HASH:19000:0:99999:7::19001:", "HASH:19000:0:30:7:5::", "HASH"]
+    others = ["HASH", "{PLAIN}!important", "HASH:19000:0:99999:7::99999:", "HASH:1000:1000::/home/x::", "HASH:5000:5000:::::", "HASH::::::userdb_fail=1"]
+    names = move.names(" ".join(f"u{n:02}x" for n in range(len(locks + others))))
+    (move.path / "deny").write_text(names[len(locks) - 1] + "\n")
+    move.logins(dict(zip(names, locks + others)), "--deny", move.path / "deny")
+    assert move.disabled() == names[:len(locks)]
+    move.logins(dict.fromkeys(names, "HASH"))
+    assert move.disabled() == [] and move.logs_in(names[0])
+    assert move.logins({"daemon": "*:19000:0:99999:7:::", "mysql1": "*" + "A" * 40}, status=1)["failed"] == 2
+
+
+def test_an_administrators_lock_outlasts_the_sources(move, m):
+    names = before, after, stolen = move.names("ann bob eve")
+    move.logins(dict.fromkeys(names, "HASH"))
+    m.roost("user", "disable", before)
+    move.logins(dict.fromkeys(names, "!HASH"))
+    m.roost("user", "disable", after)
+    m.roost("user", "lock", stolen)
+    move.logins(dict.fromkeys(names, "HASH"))
+    assert move.disabled() == names
+
+
+def test_a_removed_line_disables_unless_the_file_seems_incomplete(move, m):
+    def missing(names, *options, **how):
+        return {user["user"]: user["disabled"] for user in move.logins(dict.fromkeys(names, "HASH"), *options, **how)["missing"]}
+
+    names = move.names("a b c d e f g")
+    assert missing(names) == {}
+    m.roost("user", "switch", names[6])
+    assert missing(names[:2]) == dict.fromkeys(names[2:6], False)
+    assert missing(names[:5], end="") == {names[5]: False}
+    assert missing([]) == dict.fromkeys(names[:6], False) and move.disabled() == []
+    assert missing(names[:5]) == {names[5]: True} and not move.logs_in(names[5])
+    assert missing(names) == {} and move.logs_in(names[5])
+    assert move.logins({**dict.fromkeys(names, "HASH"), names[0]: "$6$cut"}, status=1)["missing"] == [{"user": names[0], "disabled": False}]
+    (move.path / "other").write_text(f"other:{HASH}\n")
+    assert m.json("user", "import-logins", move.path / "other", "--allow-removals")["missing"] == []
+    assert missing(names[:1], "--allow-removals") == dict.fromkeys(names[1:6], True)
+
+
+def test_a_renamed_user_does_not_count_as_removed(move, m):
+    ann, bob, robert = move.names("ann bob robert")
+    move.logins({ann: "HASH", bob: "HASH"})
+    move.copy(bob)
+    m.roost("user", "rename", bob, robert)
+    assert move.logins({ann: "HASH"})["missing"] == [] and move.logs_in(robert)
+
+
+def test_the_status_names_users_with_hidden_mail(move, m, tmp_path):
+    ann, bob, eve, kim = move.names("ann bob eve kim")
+    move.logins(dict.fromkeys((ann, bob, eve, kim), "HASH"))
+    (tmp_path / "mail/cur").mkdir(parents=True)
+    (tmp_path / "mail/cur/1:2,").write_bytes(mail("file"))
+    m.roost("import", kim, "--maildir", tmp_path / "mail", "--state", tmp_path / "state")
+    for name in ann, bob, eve:
+        move.copy(name)
+    with m.imap(bob, WORD, m.front) as c:
+        assert c.setacl("Work", "anyone", "p")[0] == "OK"
+    for address in kim, ann, bob + "+Work":
+        move.deliver(address)
+    move.wait_until_named(ann, bob)
+
+    master = m.master()
+    master.kill()
+    wait_for(m.master, "the replica takes over")
+    move.old.users[bob]["Work"].bodies[2] = mail("imported later")
+    move.copy(bob)
+    with m.imap(bob, WORD, m.front, "Work") as c:
+        assert c.store(c.search(None, "SUBJECT", "new")[1][0].decode(), "+FLAGS", r"\Deleted")[0] == c.expunge()[0] == "OK"
+    move.wait_until_named(ann)
+    master.start()
+    m.wait_master()
+    move.copy(ann, "--switch")
+    move.wait_until_named()
+
+    assert "has gone back without some mail" in move.copy(ann, "--switch-back")
+    move.deliver(eve)
+    move.wait_until_named(ann, eve)
+    m.roost("user", "switch", "--all")
+    move.wait_until_named()
+
+
+def test_a_user_who_could_not_log_in_is_not_switched(move, m):
+    ann, bob, eve = move.names("ann bob eve")
+    assert "FAILED: has no password in Roost" in move.copy(ann, "--switch", status=1)
+    move.logins({ann: "HASH"})
+    assert "is switched" in move.copy(ann, "--switch")
+    assert "is switched" in move.copy(bob, "--switch", "--force")
+    other = m.add_frontend({"sasl_pwcheck_method": "saslauthd", "sasl_saslauthd_path": m.dir + "/mux"})
+    move.copy(eve)
+    wait_for(lambda: "unless LDAP" in move.copy(eve, "--check"), f"{other.name} has published its sources")
+    assert "is switched" in move.copy(eve, "--switch")

@@ -15,6 +15,7 @@
 #include "queue_copy_calls.h"
 #include "quota_warnings.h"
 #include "readmit_call.h"
+#include "script_forecast_call.h"
 #include "registry_journal.h"
 #include "registry_survey.h"
 #include "user_data_call.h"
@@ -59,13 +60,8 @@ static struct background_job *const core_jobs[] = {
 };
 
 static const struct call_handler *const core_calls[] = {
-	domain_data_calls,
-	user_data_calls,
-	user_usage_calls,
-	deleted_users_calls,
-	readmit_calls,
-	queue_copy_calls,
-	NULL,
+	domain_data_calls, user_data_calls,       user_usage_calls, deleted_users_calls,
+	readmit_calls,     script_forecast_calls, queue_copy_calls, NULL,
 };
 
 static const struct backend_wing core_row = { .calls = core_calls, .jobs = core_jobs, .checks = backend_checks };

@@ -3,6 +3,7 @@ layer_sources += files(
   'domain_data_call.c',
   'queue_copy_calls.c',
   'readmit_call.c',
+  'script_forecast_call.c',
   'user_data_call.c',
   'user_jobs_news.c',
   'user_jobs_run.c',

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "clock.h"
-#include "directory_find.h"
 #include "loop_wait.h"
 #include "mailbox_op.h"
 #include "new_message.h"
@@ -51,16 +50,6 @@ static void create_for_event(void *arg)
 	mailbox_op_start(op);
 }
 
-static void find_for_event(struct absent_call *c)
-{
-	struct backend *b = c->filter->backend;
-	struct member_directory_request r = { .verb = MEMBER_FIND, .name = c->absent->name };
-
-	c->absent->acl = blocking_call_directory(b, b->shards[0].loop, &r, c->filter->kept).acl;
-	c->absent->state = r.is_found ? ABSENT_ELSEWHERE : ABSENT_NOWHERE;
-	c->is_unavailable = !directory_find_settles(b, &r, c->absent->is_own);
-}
-
 static enum event_outcome decide_event(struct filter *f)
 {
 	for (unsigned runs = 0; runs < EVENT_RUNS_MAX; runs++) {
@@ -76,7 +65,7 @@ static enum event_outcome decide_event(struct filter *f)
 			if (c.absent->state == ABSENT_TO_CREATE)
 				loop_wait(f->backend->shards[0].loop, create_for_event, &c, &c.done);
 			else
-				find_for_event(&c);
+				c.is_unavailable = !filter_ask_directory(f, c.absent);
 			if (c.is_unavailable)
 				return EVENT_RETRY;
 		}

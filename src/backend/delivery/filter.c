@@ -11,6 +11,7 @@
 #include "lists.h"
 #include "message_identity.h"
 #include "muted_account.h"
+#include "outbox.h"
 #include "outbox_file.h"
 #include "pool.h"
 #include "scripts.h"
@@ -423,10 +424,9 @@ bool filter_leave_out(struct filter *f, size_t script)
 	        f->has_run[SCRIPT_RULES] || script == SCRIPT_RULES);
 }
 
-enum filter_outcome filter_run(struct filter *f, bool may_block)
+/* False: there is no view. The run must be ended in either case. */
+static bool begin_filter_run(struct filter *f, bool may_block)
 {
-	bool is_decided;
-
 	arena_fini(&f->arena);
 	f->decision = (struct append_decision){ .is_spam = f->is_spam };
 	f->marked = f->keeps_in;
@@ -441,19 +441,66 @@ enum filter_outcome filter_run(struct filter *f, bool may_block)
 	f->searched = f->logged_count = f->suppressed_count = 0;
 	f->as = outbox_file_user(f->backend, f->user);
 	f->view = backend_view(f->backend, &f->why);
-	is_decided = f->view != NULL && run_scripts(f);
+	return f->view != NULL;
+}
+
+static void end_filter_run(struct filter *f)
+{
 	store_view_close(&f->view);
 	f->site = NULL;
 	map_fini(&f->site_values);
 	arena_fini(&f->scratch);
-	if (!filter_may_search(f)) {
-		f->wants_pool = !may_block;
-		f->failed_script = SCRIPT_UNKNOWN;
-		is_decided = fault_set(&f->why, FAULT_LIMIT, "the script searches too many mailboxes");
-	}
+}
+
+static enum filter_outcome outcome_of_run(const struct filter *f, bool is_decided)
+{
 	if (f->wants_pool)
 		return FILTER_WANTS_POOL;
 	if (filter_wanted(f) != NULL)
 		return FILTER_WANTS_MAILBOX;
 	return is_decided ? FILTER_DECIDED : FILTER_FAILED;
+}
+
+enum filter_outcome filter_run(struct filter *f, bool may_block)
+{
+	bool is_decided = begin_filter_run(f, may_block) && run_scripts(f);
+
+	end_filter_run(f);
+	if (!filter_may_search(f)) {
+		f->wants_pool = !may_block;
+		f->failed_script = SCRIPT_UNKNOWN;
+		is_decided = fault_set(&f->why, FAULT_LIMIT, "the script searches too many mailboxes");
+	}
+	return outcome_of_run(f, is_decided);
+}
+
+static bool forecast_active_script(struct filter *f, const struct sieve_forecast *forecast)
+{
+	enum store_result result;
+	struct bytes name;
+
+	if (!find_own_mailboxes(f))
+		return false;
+	result = scripts_active(f->view, f->inbox, &name, &f->why);
+	if (result != STORE_OK)
+		return result == STORE_NO_MAILBOX;
+	complete_input(f);
+	sieve_forecast(forecast, name);
+	return true;
+}
+
+enum filter_outcome filter_forecast(struct filter *f, void (*found)(void *arg, const char *text), void *arg)
+{
+	const struct config *config = f->backend->cfg;
+	const struct sieve_forecast forecast = { .input = &f->input,
+		                                 .try_filing = filter_try_filing,
+		                                 .creates_mailboxes = config_switch(config, "anysievefolder"),
+		                                 .has_mta = outbox_has_mta(config),
+		                                 .allows_forwarding = config_switch(config, "user_forwarding"),
+		                                 .found = found,
+		                                 .found_arg = arg };
+	const bool is_decided = begin_filter_run(f, true) && forecast_active_script(f, &forecast);
+
+	end_filter_run(f);
+	return outcome_of_run(f, is_decided);
 }

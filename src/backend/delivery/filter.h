@@ -104,6 +104,13 @@ enum filter_outcome {
 };
 /* MAY_BLOCK: this is a pool thread. */
 enum filter_outcome filter_run(struct filter *f, bool may_block);
+/* Instead of a run, and without a message: pass the findings of sieve_forecast() for the user's active script to FOUND.
+ * They count only with FILTER_DECIDED. No mailbox is created. Not on a loop's thread. */
+enum filter_outcome filter_forecast(struct filter *f, void (*found)(void *arg, const char *text), void *arg);
+/* False: the last run has reached a limit of its lookups, so that it may have missed mailboxes. */
+bool filter_is_thorough(const struct filter *f);
+/* Ask the directory for A, and wait. False: the answer proves nothing. Not on a loop's thread. */
+bool filter_ask_directory(struct filter *f, struct absent_mailbox *a);
 /* SCRIPT has failed for the reason in f->why, and later runs leave it out. For SCRIPT_UNKNOWN the user's is suspected
  * first. False: no script is left that may run. */
 bool filter_leave_out(struct filter *f, size_t script);

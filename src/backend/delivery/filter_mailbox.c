@@ -1,6 +1,8 @@
 /* filter_mailbox.c - the mailbox that a script means. By name it may be anywhere; by id or special use it is one of the
  * user's own on this server. */
 #include "acl_inherit.h"
+#include "blocking_call.h"
+#include "directory_find.h"
 #include "filter_private.h"
 #include "mail_metadata.h"
 #include "mailbox_op.h"
@@ -239,14 +241,57 @@ bool filter_find_existing(struct filter *f, const struct sieve_mailbox *wanted, 
 	       filter_find(f, &(struct sieve_mailbox){ .name = wanted->name }, m_r);
 }
 
+static bool may_create(const struct filter *f, const struct sieve_action *action)
+{
+	return folder_of_user(f->user).n == 0 && (action->creates || config_switch(f->backend->cfg, "anysievefolder"));
+}
+
 bool filter_find_target(struct filter *f, const struct sieve_action *action, struct filter_mailbox *m_r)
 {
 	const struct sieve_mailbox *m = &action->mailbox;
 
 	if (filter_find_existing(f, m, m_r))
 		return true;
-	if (m_r->name.n == 0 && filter_may_search(f) && folder_of_user(f->user).n == 0 &&
-	    (action->creates || config_switch(f->backend->cfg, "anysievefolder")))
+	if (m_r->name.n == 0 && filter_may_search(f) && may_create(f, action))
 		want_created(f, m);
 	return false;
+}
+
+bool filter_is_thorough(const struct filter *f)
+{
+	return f->absent_count < ABSENT_MOST && filter_may_search(f);
+}
+
+enum sieve_filing filter_try_filing(void *filter, const struct sieve_action *action)
+{
+	struct filter *f = filter;
+	struct filter_mailbox m;
+
+	if (filter_find_target(f, action, &m))
+		return SIEVE_FILING_WORKS;
+	if (m.name.n > 0)
+		return SIEVE_FILING_NO_RIGHT;
+	for (struct absent_mailbox *a = f->absent; a != NULL; a = a->next) {
+		if (a->state == ABSENT_TO_CREATE) {
+			a->state = ABSENT_NOWHERE;
+			return SIEVE_FILING_WORKS;
+		}
+	}
+	if (filter_is_thorough(f))
+		return SIEVE_FILING_NO_MAILBOX;
+	/* Beyond the limits, only a mailbox about which the directory was asked is certainly missing. */
+	if (!filter_may_search(f) || may_create(f, action))
+		return SIEVE_FILING_WORKS;
+	return filter_may_exist(f, internal_name_of(f, action->mailbox.name, true)) ? SIEVE_FILING_WORKS
+	                                                                            : SIEVE_FILING_NO_MAILBOX;
+}
+
+bool filter_ask_directory(struct filter *f, struct absent_mailbox *a)
+{
+	struct backend *b = f->backend;
+	struct member_directory_request r = { .verb = MEMBER_FIND, .name = a->name };
+
+	a->acl = blocking_call_directory(b, b->shards[0].loop, &r, f->kept).acl;
+	a->state = r.is_found ? ABSENT_ELSEWHERE : ABSENT_NOWHERE;
+	return directory_find_settles(b, &r, a->is_own);
 }

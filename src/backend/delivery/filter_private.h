@@ -3,6 +3,7 @@
 #define ROOST_BACKEND_SIEVE_FILTER_PRIVATE_H
 
 #include "filter.h"
+#include "sieve_forecast.h"
 
 struct filter_mailbox {
 	struct bytes name; /* internal; in the run's scratch arena */
@@ -18,6 +19,8 @@ bool filter_find(struct filter *f, const struct sieve_mailbox *wanted, struct fi
 bool filter_find_existing(struct filter *f, const struct sieve_mailbox *wanted, struct filter_mailbox *m_r);
 /* Where ACTION files to; with :create one that is missing is wanted. */
 bool filter_find_target(struct filter *f, const struct sieve_action *action, struct filter_mailbox *m_r);
+/* The outcome of that, for struct sieve_forecast. It wants no mailbox to be created. */
+enum sieve_filing filter_try_filing(void *filter, const struct sieve_action *action);
 /* NAME, as the script has it, whatever the user's rights. */
 bool filter_find_named(struct filter *f, struct bytes name, struct filter_mailbox *m_r);
 /* False only if it is certain that no server has the mailbox INTERNAL. */

@@ -11,6 +11,7 @@ layer_sources += files(
   'sieve_fields.c',
   'sieve_flags.c',
   'sieve_folders.c',
+  'sieve_forecast.c',
   'sieve_header.c',
   'sieve_lex.c',
   'sieve_match.c',

@@ -37,7 +37,7 @@ static bool check_added_senders(struct sieve_state *r)
 		struct sieve_field *f = &h->fields[i];
 		struct sieve_list all;
 
-		if (!f->is_added || !words_have(BYTES_LIT("From Sender Resent-From Resent-Sender"), f->name))
+		if (!f->is_added || !words_have(BYTES_LIT(SIEVE_SENDER_FIELDS), f->name))
 			continue;
 		all = sieve_field_addresses(r, f);
 		if (all.count == 0)

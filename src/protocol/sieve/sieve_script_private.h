@@ -9,6 +9,8 @@
 #define SIEVE_COUNT(array) (sizeof(array) / sizeof((array)[0]))
 /* For "%.*s" in an error: enough of B to recognise it. */
 #define SIEVE_SHOWN(b) BYTES_FMT((b).n > 0 ? mime_cut(b, 80) : BYTES_LIT(""))
+/* A script that adds one of these fields may redirect only if the user may send from its addresses. */
+#define SIEVE_SENDER_FIELDS "From Sender Resent-From Resent-Sender"
 
 enum sieve_extension {
 	EXT_FILEINTO,

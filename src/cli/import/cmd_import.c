@@ -54,7 +54,8 @@ const struct cli_command roost_import = {
 	         "SECONDS] [--at-once N] [--server NAME] [--skip FOLDER]... [--keep] [--rate BYTES] [--max-wait "
 	         "TIME] [--pop3 URL] [--sieve HOST[:PORT] | --no-sieve] [--dav URL [--dav-user NAME] "
 	         "[--dav-password-file FILE]] "
-	         "[--check | --switch [--force] | --switch-back] [--mirror] [--state DIR] [-C FILE | --murder DIR]\n"
+	         "[--check | --switch [--force] | --switch-back] [--mirror] [--emptied FOLDER]... "
+	         "[--recopy] [--state DIR] [-C FILE | --murder DIR]\n"
 	         "(--maildir DIR | --mbox PATH [--folder NAME]) ([USER...] [--users FILE] | --shared NAME) "
 	         "[OPTION...]",
 	.description = "Copies folders, messages, flags and subscriptions. From an IMAP server it also copies access "
@@ -105,7 +106,8 @@ const struct cli_command roost_import = {
 		{ .name = "--server", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "Create new users on this server. By default the servers take turns." },
 		{ .name = "--skip", .value = "FOLDER", .flags = OPTION_REPEATS,
-		  .help = "Skip the folder that has this name at the source." },
+		  .help = "Skip the folder that has this name at the source. A final `*` stands for any text, as in "
+		          "`Archive/*`." },
 		{ .name = "--keep",
 		  .help = "Do not delete any message or folder, even of users who are not switched." },
 		{ .name = "--pop3", .value = "URL", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
@@ -132,6 +134,11 @@ const struct cli_command roost_import = {
 		{ .name = "--mirror", .excludes = "--check",
 		  .help = "Until the switch, also undo changes that were made in Roost, and follow a source that has "
 		          "been emptied. Mail that only Roost has received stays." },
+		{ .name = "--emptied", .value = "FOLDER", .flags = OPTION_REPEATS,
+		  .help = "The user has emptied or deleted this folder at the source, so remove its imported mail." },
+		{ .name = "--recopy", .excludes = "--check",
+		  .help = "For switched users, also copy the mail that the state does not list any more, although "
+		          "they may have deleted it in Roost." },
 		{ .name = "--state", .value = "DIR", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "Record in DIR what has been imported. The default is `~/.roost-import`." },
 		OPTION_CLUSTER),

@@ -178,7 +178,9 @@ static void store_batch(struct import_batch *c)
 	for (struct import_body *b = c->bodies; b < c->bodies + c->count; b++) {
 		b->message->is_filed = p->folder->kind > IMPORT_FOLDER &&
 		                       map_get(&p->user->filed, id_in(&p->user->filed, b)) != NULL;
-		if (!adopt_renamed(p, b) && !adopt_spare(p, b) && !b->message->is_filed && !p->user->is_checking)
+		if (adopt_renamed(p, b) || adopt_spare(p, b) || b->message->is_filed || p->user->is_checking)
+			continue;
+		if (!import_returns_hold(p, b->message))
 			missing[count++] = *b;
 	}
 	if (ok && count > 0)

@@ -70,23 +70,26 @@ static bool read_folder_attributes(const struct import_user *u, const struct ima
 
 void import_folders_add(struct import_user *u, struct import_folder f)
 {
-	if (f.kind != IMPORT_INBOX && map_get(&u->job->skipped, bytes_of(f.shown)) != NULL)
+	if (f.kind != IMPORT_INBOX && import_choices_have(u->job, IMPORT_SKIP, &f))
 		f.kind = IMPORT_SKIPPED;
 	u->has_views |= f.kind == IMPORT_ALL_VIEW || f.kind == IMPORT_OTHER_VIEW;
 	u->folders = arena_grow(&u->arena, u->folders, u->folder_count, &u->folder_cap, sizeof(f));
 	u->folders[u->folder_count++] = f;
 }
 
+bool import_folders_is_dovecot_file(const struct import_folder *f)
+{
+	const struct bytes levels = bytes_of(f->levels), top = BYTES_LIT("dovecot");
+
+	return levels.n > top.n && bytes_starts(levels, top) && levels.p[top.n] == (uint8_t)f->separator;
+}
+
 bool import_folders_skip_tree(const struct import_user *u, const struct import_folder *f)
 {
-	struct bytes name = bytes_of(f->shown);
+	struct import_folder foreign = *f;
 
-	while (map_get(&u->job->skipped, name) == NULL) {
-		if (bytes_rfind(name, (uint8_t)f->separator) == name.n)
-			return false;
-		name.n = bytes_rfind(name, (uint8_t)f->separator);
-	}
-	return true;
+	foreign.kind = IMPORT_SHARED;
+	return import_choices_have(u->job, IMPORT_SKIP, &foreign);
 }
 
 static void add_source_folder(struct folder_listing *l, struct import_folder f, struct bytes name, size_t prefix)

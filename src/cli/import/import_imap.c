@@ -40,12 +40,25 @@ static bool examine_patiently(struct import_user *u, const char *name, struct im
 	return false;
 }
 
+/* Add advice to the user's WHY if the source has refused to open F. Returns false. */
+static bool advise_skipping(struct import_user *u, const struct import_folder *f)
+{
+	const char *reason = arena_str(&u->arena, bytes_of(u->why.what));
+
+	if (u->source.asker == NULL || u->has_given_up || f->kind == IMPORT_INBOX)
+		return false;
+	return fault_set(&u->why, u->why.kind, "%s; %s, or leave it out with --skip %s", reason,
+	                 import_folders_is_dovecot_file(f) ? "this is probably a file of Dovecot: " STAT_DIRS_ADVICE
+	                                                   : "repair the folder at the source",
+	                 import_choices_quote(&u->arena, f->shown));
+}
+
 static bool examine_imap_folder(struct import_pass *p)
 {
 	struct import_user *u = p->user;
 
 	if (!examine_patiently(u, p->folder->source, &p->source))
-		return false;
+		return advise_skipping(u, p->folder);
 	u->examined = p->folder->source;
 	u->examined_validity = p->source.validity;
 	u->waited_ms = 0;

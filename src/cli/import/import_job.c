@@ -8,6 +8,7 @@
 #include "import_private.h"
 
 #include "clock.h"
+#include "import_scripts.h"
 #include "thread.h"
 
 #define IMPORT_PROGRESS_MS 5000
@@ -90,13 +91,11 @@ static bool check_both_ends(struct import_job *j, struct fault *why)
 	return j->source->check(j, why);
 }
 
-bool import_job_run(struct import_job *j, struct fault *why)
+static bool run_rounds(struct import_job *j, struct fault *why)
 {
 	struct import_account **users = arena_array(&j->arena, j->account_count, sizeof(*users));
 	size_t count = 0;
 
-	if (!check_both_ends(j, why))
-		return false;
 	for (size_t i = 0; i < j->account_count; i++)
 		users[i] = &j->accounts[i];
 	j->is_checking = j->task == IMPORT_CHECK;
@@ -116,9 +115,36 @@ bool import_job_run(struct import_job *j, struct fault *why)
 	return true;
 }
 
+/* A script may file into folders that other users bring, so this follows all rounds. */
+static void forecast_scripts(struct import_job *j)
+{
+	struct import_step step = { .job = j, .run = import_scripts_forecast };
+
+	step.accounts = arena_array(&j->arena, j->account_count, sizeof(*step.accounts));
+	for (size_t i = 0; i < j->account_count; i++) {
+		if (j->accounts[i].has_active_script)
+			step.accounts[step.count++] = &j->accounts[i];
+	}
+	run_step(&step, j->threads);
+}
+
+bool import_job_run(struct import_job *j, struct fault *why)
+{
+	if (!check_both_ends(j, why) || !run_rounds(j, why))
+		return false;
+	/* A comparison reports no decisions. */
+	if (j->out != NULL)
+		return true;
+	forecast_scripts(j);
+	import_choices_report(j);
+	return true;
+}
+
 void import_job_fini(struct import_job *j)
 {
-	map_fini(&j->skipped);
+	arena_fini(&j->choice_arena);
+	map_fini(&j->imported_as);
+	arena_fini(&j->name_arena);
 	map_fini(&j->new_names);
 	map_fini(&j->old_names);
 	map_fini(&j->group_folders);

@@ -96,6 +96,8 @@ bool import_options_check(const struct args *a, struct fault *why)
 	if (args_has(a, "--shared") && (args_has(a, "--switch") || args_has(a, "--switch-back")))
 		return fault_set(why, FAULT_CLIENT,
 		                 "only users are switched: use --keep for the files of a shared folder");
+	if (args_has(a, "--emptied") && (args_has(a, "--check") || args_has(a, "--keep")))
+		return fault_set(why, FAULT_CLIENT, "--emptied removes mail, which --check and --keep never do");
 	if (!import_dav_check_options(a, why))
 		return false;
 	if (has_file_source(a))
@@ -118,8 +120,6 @@ const char *import_default_state(struct arena *a)
 
 static void copy_import_options(struct import_job *j, const struct args *a)
 {
-	size_t position = 0;
-
 	j->config = a->config;
 	j->source = has_file_source(a) ? &import_from_files : &import_from_imap;
 	j->is_mbox = args_has(a, "--mbox");
@@ -137,6 +137,7 @@ static void copy_import_options(struct import_job *j, const struct args *a)
 	j->is_shared = args_has(a, "--shared");
 	j->keeps = args_has(a, "--keep");
 	j->forces = args_has(a, "--force");
+	j->recopies = args_has(a, "--recopy");
 	j->threads = args_number(a, "--at-once", IMPORT_AT_ONCE_DEFAULT);
 	j->mirrors = args_has(a, "--mirror");
 	j->task = args_has(a, "--check")         ? IMPORT_CHECK
@@ -151,8 +152,7 @@ static void copy_import_options(struct import_job *j, const struct args *a)
 	j->max_wait_ms = args_number(a, "--max-wait", MAX_WAIT_DEFAULT_MS);
 	j->rate = args_number(a, "--rate", 0);
 	pace_init(&j->pace, j->rate);
-	for (char *folder; (folder = args_next(a, "--skip", &position)) != NULL;)
-		(void)map_put(&j->skipped, bytes_of(folder), folder);
+	import_choices_read(j, a);
 }
 
 static bool select_named_accounts(struct import_job *j, const struct args *a, struct fault *why)
@@ -180,5 +180,9 @@ bool import_options_read(struct import_job *j, const struct args *a, struct faul
 		             ? import_accounts_add(j, bytes_of(a->operands[i]), why)
 		             : fault_set(why, FAULT_CLIENT, "a name with spaces belongs in the file of --users");
 	}
-	return ok && import_accounts_read(j, why) && select_named_accounts(j, a, why);
+	if (!ok || !import_accounts_read(j, why) || !select_named_accounts(j, a, why))
+		return false;
+	if (args_has(a, "--emptied") && j->account_count > 1)
+		return fault_set(why, FAULT_CLIENT, "--emptied applies to a single user: select one with --only");
+	return true;
 }

@@ -123,6 +123,9 @@ static bool may_get_source_uids(const struct import_pass *p)
 {
 	if (p->old_target_validity != 0 || p->folder->kind > IMPORT_FOLDER)
 		return false;
+	/* The user may have deleted the folder. */
+	if (p->first_new_uid != 0 && !p->folder->is_here)
+		return false;
 	return p->target.next_uid <= 1 || (p->target.next_uid <= IMPORT_FEW_MESSAGES + 1 && !p->lacks_uids &&
 	                                   p->target.validity != p->source.validity && !p->user->is_switched);
 }
@@ -160,6 +163,8 @@ static bool open_both_sides(struct import_pass *p, uint32_t *last_own_uid_r)
 		if (!import_state_forget(u))
 			return false;
 	}
+	if (!import_returns_begin(p))
+		return false;
 	if (p->old_validity != 0 && p->old_validity != p->source.validity)
 		start_new_validity(p);
 	p->is_changed = p->old_validity != p->source.validity;
@@ -262,6 +267,7 @@ bool import_pass_run(struct import_user *u, struct import_folder *f)
 	bool ok = open_both_sides(&p, &last_own_uid) && copy_new_messages(&p) && import_push_counters(&p) &&
 	          apply_source_changes(&p) && import_clashes_end(&p, last_own_uid) && note_filed(&p);
 
+	ok = ok && import_returns_end(&p, problems == u->counts[IMPORT_PROBLEMS]);
 	if (ok) {
 		/* What was left out has to be listed again. */
 		uint64_t modseq = problems == u->counts[IMPORT_PROBLEMS] && f->kind <= IMPORT_FOLDER ? p.source.modseq

@@ -53,6 +53,7 @@ struct import_account {
 	size_t guarded;             /* bytes at its end that the user may control */
 	struct import_share *share; /* if it stands for a shared folder of an IMAP source; otherwise NULL */
 	bool reads_others;          /* the source lists shared or other users' folders for the user */
+	bool has_active_script;     /* in Roost */
 	bool has_known_mail;        /* the source still has mail of an earlier run */
 	bool is_switched, is_complete;
 	size_t folder_count;            /* of their own */
@@ -76,6 +77,14 @@ struct import_share {
 	bool has_twin;     /* the readers of another domain get the same folder */
 };
 
+/* A value of --skip or --emptied. */
+struct import_choice {
+	enum import_choice_kind { IMPORT_SKIP, IMPORT_EMPTIED } kind;
+	const char *name;
+	const char *suggestion; /* a similar name that would match, or NULL */
+	bool has_matched;
+};
+
 /* Threads share it. Pointers lead into the arena or the command line; an option that is not given is NULL. */
 struct import_job {
 	struct arena arena;
@@ -86,7 +95,7 @@ struct import_job {
 	const char *password;
 	const char *path, *folder; /* of --maildir or --mbox; --folder */
 	const char *sieve, *dav, *dav_user, *dav_password_file;
-	bool is_mbox, is_shared, keeps, mirrors, forces, skips_scripts;
+	bool is_mbox, is_shared, keeps, mirrors, forces, recopies, skips_scripts;
 	enum import_task task;
 	bool is_checking;    /* in the current round */
 	size_t threads;      /* for users */
@@ -95,7 +104,9 @@ struct import_job {
 	uint64_t rate; /* bytes per second; 0: unlimited */
 	pthread_mutex_t pace_lock;
 	struct pace pace;
-	struct map skipped; /* folder names */
+	struct import_choice *choices;
+	size_t choice_count, choice_cap;
+	struct arena choice_arena; /* import_choices.c guards it */
 	struct import_account *accounts;
 	size_t account_count, account_cap;
 	struct map new_names;     /* by old name */
@@ -103,7 +114,9 @@ struct import_job {
 	struct map shares;        /* by internal name; import_shared.c guards them */
 	struct map group_folders; /* the internal names from import_groups.c */
 	struct map inbox_ids;     /* the MAILBOXIDs of all INBOXes; import_rename.c lists and guards them */
-	bool has_inbox_ids;
+	struct map imported_as;   /* the names of the accounts, by their old names; the same file guards them */
+	struct arena name_arena;  /* of those names */
+	bool has_inbox_ids, has_imported_as;
 	bool has_group_folders;        /* some ACL in Roost named a group when the round began */
 	atomic_int default_sieve_port; /* what script_server.c has found there */
 	atomic_size_t done, placed;
@@ -166,6 +179,7 @@ struct import_user {
 	bool is_switched_back;    /* by this run */
 	int64_t began_s;
 	bool is_switched;              /* Roost serves the user, so the import only adds */
+	bool lacks_state;              /* Roost may have imported from this source before, and nothing is held back */
 	bool is_locked;                /* no other run can change the state */
 	bool is_checking;              /* compare both sides, and change nothing in Roost or in the state */
 	bool is_reset;                 /* the source's INBOX is not that of the last run */
@@ -191,6 +205,7 @@ struct import_user {
 	char separator;            /* there */
 	struct map emptied;        /* the table of import_removals.c */
 	bool had_emptied;          /* it was not empty when the run began */
+	struct map unsure;         /* the table of import_returns.c */
 	struct map arrived;        /* the EMAILIDs that this run has copied */
 	struct import_tree *tree;  /* of files */
 	struct import_script *scripts;
@@ -247,6 +262,8 @@ struct import_pass {
 	uint64_t keyword_limit; /* of the target, once it has refused a keyword; else 0 */
 	struct folder_files *files;
 	size_t spare_count;
+	uint32_t first_new_uid; /* the source's messages below it are held back (import_returns.c) */
+	size_t held_count;
 	bool is_writable, is_changed, has_excess_keywords, has_uidls;
 	bool lists_details;   /* the scan is complete, and has sizes and dates */
 	bool lacks_uids;      /* the source has none, so the import numbers the messages */
@@ -402,6 +419,29 @@ bool import_removals_decide(struct import_user *u, bool is_for_views);
 /* Remember a copied message, because it may have moved from a folder that is empty now. */
 void import_removals_note_arrival(struct import_user *u, const char *id);
 
+/* import_returns.c */
+bool import_returns_load(struct import_user *u);
+/* Call this when both sides are examined, and before the ledger of another UIDVALIDITY is dropped. */
+bool import_returns_begin(struct import_pass *p);
+/* Whether M, which Roost lacks, must not be copied. */
+bool import_returns_hold(struct import_pass *p, const struct source_message *m);
+/* Report the messages that were held back. HAS_READ_ALL: no message has failed. */
+bool import_returns_end(struct import_pass *p, bool has_read_all);
+/* After all folders: report if deleted mail may have returned. */
+void import_returns_report(const struct import_user *u);
+
+/* import_choices.c */
+void import_choices_read(struct import_job *j, const struct args *a);
+/* Whether the option names F. For a folder that is not the user's own, --skip may also name a folder above it. */
+bool import_choices_have(struct import_job *j, enum import_choice_kind kind, const struct import_folder *f);
+/* After the work: report the names that have matched nothing. */
+void import_choices_report(struct import_job *j);
+/* NAME as one word for a shell. */
+const char *import_choices_quote(struct arena *a, const char *name);
+
+/* import_virtual.c. Name the user's virtual folders, and skip those whose mail is all in other folders. */
+bool import_virtual_leave_out(struct import_user *u);
+
 /* import_clashes.c. Give new UIDs to messages whose UID the source has for another message, and to Roost's own up to
  * LAST_OWN_UID. */
 bool import_clashes_end(struct import_pass *p, uint32_t last_own_uid);
@@ -448,6 +488,9 @@ void import_limit_rate(struct import_user *u, uint64_t bytes);
 void import_folders_add(struct import_user *u, struct import_folder f);
 /* Whether --skip names F, which is not the user's own, or a folder above it. */
 bool import_folders_skip_tree(const struct import_user *u, const struct import_folder *f);
+/* If the home directory is the Maildir, Dovecot lists files such as .dovecot.sieve as folders. */
+bool import_folders_is_dovecot_file(const struct import_folder *f);
+#define STAT_DIRS_ADVICE "set `maildir_stat_dirs = yes` there"
 bool import_folders_list(struct import_user *u);
 bool import_names_assign(struct import_user *u);
 /* Name the folders of others as the user sees them here, and drop the skipped ones. */
@@ -487,6 +530,8 @@ bool import_ledger_add(struct import_pass *p, const struct import_body *bodies, 
 bool import_rename_follow(struct import_user *u);
 /* Record the INBOX in the state. Its first push changes its MAILBOXID, so call this after that. */
 bool import_rename_remember(struct import_user *u);
+/* Report if the user is new, but their source has been imported under another name. */
+bool import_rename_report_twin(struct import_user *u);
 /* Fail if the INBOX has disappeared during this run. */
 bool import_rename_check_kept(struct import_user *u, bool has_inbox);
 

@@ -121,9 +121,24 @@ struct loss_evidence {
  * users rarely delete a large folder without moving its mail to the trash. */
 static bool judge_loss(struct import_user *u, struct import_folder *f, struct loss_evidence e)
 {
-	f->may_be_emptied = !e.was_refused && e.is_alive &&
-	                    ((!u->has_own_mail && f->lost <= IMPORT_FEW_MESSAGES) || (f->uses & USUALLY_EMPTIED) != 0);
-	return f->may_be_emptied || e.was_refused || u->arrived.n == 0 || believe_if_moved(u, f);
+	const bool is_credible = !e.was_refused && e.is_alive;
+
+	if (import_choices_have(u->job, IMPORT_EMPTIED, f)) {
+		(void)map_take(&u->emptied, bytes_of(f->source));
+		f->may_be_emptied = true;
+		return true;
+	}
+	f->may_be_emptied = is_credible && (f->uses & USUALLY_EMPTIED) != 0;
+	if (!f->may_be_emptied && !e.was_refused && u->arrived.n > 0 && !believe_if_moved(u, f))
+		return false;
+	if (f->may_be_emptied || !is_credible || u->has_own_mail || f->lost > IMPORT_FEW_MESSAGES)
+		return true;
+	f->may_be_emptied = true;
+	import_decision(u, f,
+	                "the source has lost all %zu imported messages, and they are removed here: "
+	                "if the user has not deleted them, `roost undelete` brings them back",
+	                f->lost);
+	return true;
 }
 
 static void refuse_loss(struct import_user *u, const struct import_folder *f)
@@ -132,9 +147,9 @@ static void refuse_loss(struct import_user *u, const struct import_folder *f)
 		(void)map_put(&u->emptied, bytes_of(f->source), arena_printf(&u->arena, "%u", f->last_lost_uid));
 	(void)fault_set(
 		&u->why, FAULT_CLIENT,
-		"the source has lost all %zu imported messages, and they stay here: use --mirror if the user has "
-		"deleted them, or --switch --force if Roost already serves the user",
-		f->lost);
+		"the source has lost all %zu imported messages, and they stay here: if the user has deleted them, "
+		"import only that user with --emptied %s; if Roost already serves the user, use --switch --force",
+		f->lost, import_choices_quote(&u->arena, f->shown));
 	import_problem(u, f);
 }
 

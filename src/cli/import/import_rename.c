@@ -4,7 +4,10 @@
 
 #include "import_private.h"
 
+#include "import_record.h"
+#include "registry_remote.h"
 #include "standby_list.h"
+#include "user_name.h"
 
 struct inbox_search {
 	struct import_user *user;
@@ -188,4 +191,51 @@ bool import_rename_remember(struct import_user *u)
 		return true;
 	return read_inbox_id(u, &id) && import_rename_check_kept(u, id != NULL) && import_owner_load(u, &last) &&
 	       (id == NULL || strcmp(id, last.id) == 0 || import_owner_save(u, id));
+}
+
+static bool take_old_name(void *arg, struct bytes id, const json_t *record)
+{
+	struct import_job *j = arg;
+	struct account a;
+
+	(void)id;
+	account_from_record("", record, &a);
+	if (a.state != ACCOUNT_DELETED && import_record_old_name(&a)[0] != '\0')
+		(void)map_put(&j->imported_as, bytes_of(import_record_old_name(&a)),
+		              arena_str(&j->name_arena, bytes_of(a.name)));
+	return true;
+}
+
+static bool list_old_names(void *arg, struct registry_txn *t, struct fault *why)
+{
+	registry_list(t, ACCOUNT_RECORDS, BYTES_NONE, BYTES_NONE, take_old_name, arg);
+	return !registry_has_failed(t, why);
+}
+
+/* The state cannot detect a rename if it is missing, but the account has recorded its name at the source. A user of
+ * another server may have had the same name, so this is no failure. */
+bool import_rename_report_twin(struct import_user *u)
+{
+	static pthread_mutex_t one_listing = PTHREAD_MUTEX_INITIALIZER;
+	struct import_job *j = u->job;
+	const char *twin;
+	bool ok, is_old;
+
+	if (u->is_in_roost || u->is_shared || j->source->has_keys)
+		return true;
+	(void)pthread_mutex_lock(&one_listing);
+	ok = j->has_imported_as || registry_remote_if_kept(j->config, list_old_names, j, &is_old, &u->why);
+	j->has_imported_as = ok;
+	twin = map_get(&j->imported_as, bytes_of(u->account->old_name));
+	(void)pthread_mutex_unlock(&one_listing);
+	if (!ok)
+		return fault_context(&u->why, "cannot find out whether the user was renamed");
+	if (twin == NULL ||
+	    bytes_equal(user_name_short(j->config, bytes_of(twin)), user_name_short(j->config, bytes_of(u->name))))
+		return true;
+	import_decision(u, NULL,
+	                "a user of this name was already imported as %s, so %s may be a second copy: "
+	                "if so, give %s as the new name in the file of --users",
+	                twin, u->name, twin);
+	return true;
 }

@@ -130,6 +130,13 @@ void import_unread_setting(struct import_user *u, const struct import_folder *f,
 		import_problem(u, f);
 	else
 		import_note(u, f, "%s", u->why.what);
+	/* Dovecot cannot count the quota then, whether or not the import skips that folder. */
+	for (size_t i = 0; i < u->folder_count; i++) {
+		if (import_folders_is_dovecot_file(&u->folders[i]))
+			import_decision(u, NULL,
+			                "%s may fail because Dovecot lists its files as folders: " STAT_DIRS_ADVICE,
+			                command);
+	}
 }
 
 const char *import_report_names(struct arena *a, const struct map *names)

@@ -98,14 +98,46 @@ static bool connect_to_backend(struct import_user *u)
 	return true;
 }
 
+static void note_idle_options(const struct import_user *u)
+{
+	const struct import_job *j = u->job;
+
+	if (u->is_checking || u->account->share != NULL)
+		return;
+	if (j->mirrors && u->is_switched)
+		import_note(u, NULL, "--mirror has no effect, because the user is switched");
+	if (j->server != NULL && u->is_in_roost && strcasecmp(j->server, u->server) != 0)
+		import_note(u, NULL, "stays on %s, because --server applies only to new users", u->server);
+}
+
+static bool prepare_own_data(struct import_user *u)
+{
+	if (!connect_to_backend(u) || !import_shared_check_target(u))
+		return false;
+	note_idle_options(u);
+	if (!import_rename_report_twin(u) || !import_virtual_leave_out(u))
+		return false;
+	return import_removals_load(u) && import_returns_load(u);
+}
+
+static bool import_mail(struct import_user *u)
+{
+	if (!import_folders_of_kind(u, IMPORT_INBOX) || !import_names_assign(u))
+		return false;
+	if (!import_folders_of_kind(u, IMPORT_FOLDER) || !import_removals_decide(u, false))
+		return false;
+	if (!import_folders_of_kind(u, IMPORT_ALL_VIEW) || !import_folders_of_kind(u, IMPORT_OTHER_VIEW))
+		return false;
+	if (!import_removals_decide(u, true))
+		return false;
+	return u->job->source->open(u) && retire_folders(u);
+}
+
 static bool import_own_data(struct import_user *u)
 {
-	return connect_to_backend(u) && import_shared_check_target(u) && import_removals_load(u) &&
-	       import_folders_of_kind(u, IMPORT_INBOX) && import_names_assign(u) &&
-	       import_folders_of_kind(u, IMPORT_FOLDER) && import_removals_decide(u, false) &&
-	       import_folders_of_kind(u, IMPORT_ALL_VIEW) && import_folders_of_kind(u, IMPORT_OTHER_VIEW) &&
-	       import_removals_decide(u, true) && u->job->source->open(u) && retire_folders(u) &&
-	       (u->account->share != NULL ? import_settings(u) : import_owned_data(u));
+	if (!prepare_own_data(u) || !import_mail(u))
+		return false;
+	return u->account->share != NULL ? import_settings(u) : import_owned_data(u);
 }
 
 static bool import_state_as_reader(struct import_user *u)
@@ -126,6 +158,7 @@ static bool import_with_retries(struct import_user *u, import_work_fn *work)
 		map_fini(&u->internal_of);
 		map_fini(&u->filed);
 		map_fini(&u->emptied);
+		map_fini(&u->unsure);
 		if (ok || !is_lost || attempt == USER_ATTEMPTS ||
 		    (u->why.kind != FAULT_TRANSIENT && u->why.code != IMAP_ERROR_UNAVAILABLE))
 			return ok;
@@ -211,6 +244,7 @@ void import_user_run(struct import_job *j, struct import_account *account)
 	ok = begin_and_work(&u, import_own_data) && import_switch_note_name(&u);
 	if (!ok)
 		import_problem(&u, NULL);
+	import_returns_report(&u);
 	account->folder_count = u.folder_count;
 	account->has_known_mail = u.has_known_mail;
 	account->reads_others = ok && is_user && import_readers_have_work(&u);

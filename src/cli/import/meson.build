@@ -2,6 +2,7 @@ layer_sources += files(
   'cmd_import.c',
   'import_accounts.c',
   'import_check.c',
+  'import_choices.c',
   'import_clashes.c',
   'import_copy.c',
   'import_folders.c',
@@ -21,10 +22,12 @@ layer_sources += files(
   'import_removals.c',
   'import_rename.c',
   'import_report.c',
+  'import_returns.c',
   'import_scan.c',
   'import_state.c',
   'import_switch.c',
   'import_target.c',
   'import_user.c',
+  'import_virtual.c',
 )
 layer_dirs = ['dav', 'files', 'scripts', 'settings']

@@ -31,7 +31,7 @@ def test_the_report_is_sorted_and_ends_with_the_decisions(site):
     subjects = [line.split(": ")[0] for line in lines[:-4]]
     assert subjects == sorted(subjects) and set(subjects) == {a, b, c}
     assert lines[-4:-1] == [f"incomplete: {name}" for name in site.names]
-    assert decisions_of(out) == [f"{c}: shares folders, and should be switched together with: {a}"]
+    assert decisions_of(out)[0] == f"{c}: shares folders, and should be switched together with: {a}"
 
     site.old.capabilities = ""
     out = site.run(*site.words, "--switch", status=1)
@@ -59,3 +59,19 @@ def test_an_interrupted_run_keeps_its_lines(site, number):
         kept = p.stdout.read() + waiting()
     assert p.returncode == -number
     assert kept.count(f"{b}: INBOX: FAILED") == 1 and kept.count(f"{c}: 1 copied") == 1
+
+
+def test_a_name_that_matches_no_folder_is_reported(site):
+    a, _, c = site.names
+    site.old.users[c] |= {"Virtual/All": Folder({1: "x"}), "Trash": Folder({1: "t"}), "Old": Folder({1: "o"}), "Old/2020": Folder({1: "o"})}
+    words = [word for word in site.words if word != site.names[1]]
+    skips = [f"--skip={name}" for name in ("Old", "Virtual", "trash", "it's", "INBOX")]
+    assert decisions_of(site.run(*words, *skips, "--skip", "Virt*", "--skip", "Trash")) == [
+        "--skip 'Virtual' has matched no folder; you may mean --skip 'Virtual/*'",
+        "--skip 'trash' has matched no folder; you may mean --skip 'Trash'",
+        "--skip 'it'\\''s' has matched no folder of these users",
+        "--skip 'INBOX' has no effect, because the INBOX is always imported"]
+    assert site.folders(user=c) == {"INBOX", "Old/2020"}
+    assert "applies to a single user" in site.run(*words, "--emptied", "Old", status=1)
+    out = site.run(*[word for word in words if word != a], "--emptied", "Old/2020")
+    assert decisions_of(out) == ["--emptied 'Old/2020' has matched no folder that has lost all its mail"]

@@ -6,7 +6,7 @@ import smtplib
 import pytest
 
 from imap_source import SECRET, Folder, Source, mail
-from importing import Importer, write_cli_conf
+from importing import Importer, decisions_of, write_cli_conf
 from roost import Murder
 
 
@@ -211,15 +211,79 @@ def test_a_user_may_empty_a_folder(move):
     move.old.folders["Bin"] = trash = Folder({1: "t"}, r"\Trash")
     move.copy()
     move.sent.bodies = {}
-    assert "2 removed" in move.copy()
+    out = move.copy()
+    assert "2 removed" in out and "Sent Items: the source has lost all 2 imported messages, and they are removed here" in decisions_of(out)[0]
     move.deliver("own")
     trash.bodies = {}
-    assert "1 removed" in move.copy()
+    out = move.copy()
+    assert "1 removed" in out and not decisions_of(out)
     move.old.folders["Archive"], move.inbox.bodies = Folder({1: "a", 2: "b", 3: "c"}), {}
     assert "3 removed" in move.copy()
     move.old.folders["Archive"].bodies = {}
     move.copy(status=1)
     assert "3 removed" in move.copy("--mirror") and "0 failed" in move.copy()
+
+
+def test_the_operator_confirms_an_emptied_folder(move):
+    move.old.folders["Old"] = Folder({uid: uid for uid in range(1, 23)})
+    move.copy()
+    move.deliver("own")
+    move.sent.bodies = {}
+    del move.old.folders["Old"]
+    out = move.copy("--switch", status=1)
+    assert "--emptied 'Sent Items'" in out and "--emptied 'Old'" in out
+    assert "2 removed" in move.copy("--emptied", "Sent Items", status=1) and len(move.flags("Old")) == 22
+    assert "is switched" in move.copy("--emptied", "Old", "--switch")
+    assert move.folders() == {"INBOX", "Sent Items"} and move.flags("Sent Items") == {} and len(move.flags()) == 4
+
+
+def test_the_operator_confirms_an_emptied_maildir(move, tmp_path):
+    for name in "cur/1:2,", ".Work/cur/2:2,":
+        (tmp_path / "Maildir" / name).parent.mkdir(parents=True)
+        (tmp_path / "Maildir" / name).write_bytes(mail("a"))
+    words = "--maildir", tmp_path / "Maildir", move.user
+    move.run(*words)
+    (tmp_path / "Maildir/.Work/cur/2:2,").unlink()
+    assert "--emptied 'Work'" in decisions_of(move.run(*words))[0]
+    assert not decisions_of(move.run(*words, "--emptied", "Work")) and move.flags("Work") == {}
+
+
+def test_a_lost_state_brings_back_nothing_after_the_switch(move):
+    move.old.folders["Work"] = Folder({1: "w"})
+    move.copy("--switch")
+    move.do('"INBOX"', r"UID STORE 2 +FLAGS (\Deleted)", "UID EXPUNGE 2", "DELETE Work")
+    shutil.rmtree(move.state)
+    assert re.findall(r"(\w+): FAILED: the user is switched.*: 1\. .*--recopy", move.copy(status=1)) == ["INBOX", "Work"]
+    move.inbox.bodies[9] = mail("late")
+    move.copy(status=1)
+    assert set(move.flags()) == {1, 5, 9} and move.folders() == {"INBOX", "Sent Items"}
+    assert "2 copied" in move.copy("--recopy") and "0 copied" in move.copy()
+
+
+def test_a_new_uidvalidity_brings_back_nothing_after_the_switch(move):
+    move.copy("--switch")
+    move.do('"INBOX"', r"UID STORE 2 +FLAGS (\Deleted)", "UID EXPUNGE 2")
+    move.inbox.validity, move.sent.validity, move.sent.bodies[3] = 90, 91, mail("late")
+    for _ in range(2):
+        assert re.findall(r"(\w+): FAILED", move.copy(status=1)) == ["INBOX"]
+    assert len(move.flags()) == 2 and len(move.flags("Sent Items")) == 3
+
+
+def test_mail_that_may_have_returned_is_named(move, tmp_path):
+    move.copy()
+    move.do('"INBOX"', r"UID STORE 2 +FLAGS (\Deleted)", "UID EXPUNGE 2")
+    shutil.rmtree(move.state)
+    assert "the state has no earlier run from this source" in decisions_of(move.copy("--switch"))[0]
+    (tmp_path / "archive").write_bytes(b"From a Thu Jan  1 00:00:00 2015\n" + mail("old"))
+    out = move.run("--mbox", tmp_path / "archive", "--folder", "Archive", move.user)
+    assert "1 copied" in out and not decisions_of(out)
+
+
+def test_a_rename_that_the_state_misses_is_named(move):
+    move.copy()
+    move.cluster.roost("user", "rename", move.user, move.user + "new")
+    shutil.rmtree(move.state)
+    assert f"was already imported as {move.user}new" in decisions_of(move.copy("--check", status=1))[0]
 
 
 def test_the_report_changes_nothing(move):

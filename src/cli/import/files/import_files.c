@@ -9,6 +9,7 @@
 #include "clock.h"
 
 #define MAX_READ_ATTEMPTS 20
+#define STAYS_HERE "none of the mail of earlier runs is at the source; it stays here: %zu"
 
 static const struct file_format *format_of(const struct import_pass *p)
 {
@@ -223,6 +224,13 @@ static void keep_last_copies(struct import_pass *p)
 	buffer_fini(&name);
 }
 
+static bool is_confirmed_as_emptied(const struct import_pass *p)
+{
+	if (p->folder->path == NULL || import_keeps(p->user) || p->messages.n == p->files->count)
+		return false;
+	return import_choices_have(p->user->job, IMPORT_EMPTIED, p->folder);
+}
+
 /* A folder without any message of the earlier runs may have been emptied for the move, or created again where a file
  * system is not mounted. Its mail stays. Once new mail is there, a later run could not detect this any more, so the
  * old mail then counts as Roost's own. */
@@ -242,6 +250,8 @@ static void protect_replaced_folder(struct import_pass *p)
 			return;
 		}
 	}
+	if (is_confirmed_as_emptied(p))
+		return;
 	for (it = (struct map_iter){ 0 }; map_next(&p->messages, &it, &key, &value);) {
 		struct source_message *m = value;
 
@@ -249,9 +259,14 @@ static void protect_replaced_folder(struct import_pass *p)
 		m->is_ours &= p->files->count == 0;
 	}
 	p->files->is_partial = true;
-	if (kept > 0 && p->folder->path != NULL)
-		import_note(p->user, p->folder, "none of the mail of earlier runs is at the source; it stays here: %zu",
-		            kept);
+	if (kept == 0 || p->folder->path == NULL)
+		return;
+	if (p->files->count > 0 || import_keeps(p->user))
+		import_note(p->user, p->folder, STAYS_HERE, kept);
+	else
+		import_decision(p->user, p->folder,
+		                STAYS_HERE ". If the user has deleted it, import only that user with --emptied %s",
+		                kept, import_choices_quote(&p->arena, p->folder->shown));
 }
 
 static bool scan_files(struct import_pass *p)

@@ -348,6 +348,7 @@ bool import_scripts(struct import_user *u)
 		else if (r.source.first != NULL || r.table.n > 0 || import_mirrors(u))
 			ok = follow_scripts(&r);
 	}
+	u->account->has_active_script = r.here.active != NULL;
 	if (r.has_changed_table)
 		ok = import_table_save(u, "scripts", &r.table) && ok;
 	script_set_fini(&r.source);

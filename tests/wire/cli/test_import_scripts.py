@@ -299,6 +299,6 @@ def test_scripts_come_from_a_second_roost_over_tls(site):
                        "--password-file", site.path / "secret"]
         site.copy("--no-verify")
         assert site.scripts() == {"main*": FILING % "v1.0/Bills"}
-        assert "Sieve" not in site.copy("--ca-file", ca.write(m.dir + "/ca.pem"))
+        assert "Sieve" not in report_of(site.copy("--ca-file", ca.write(m.dir + "/ca.pem")))
     finally:
         m.stop()

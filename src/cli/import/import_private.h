@@ -148,7 +148,7 @@ struct import_folder {
 	acl_rights_t rights;    /* the user's at the source, if it is not their own; 0: unknown */
 	uint32_t exists;        /* messages at the source */
 	uint32_t validity;      /* at the source; only known for a shared folder */
-	size_t lost;            /* imported messages that the source has lost all at once (import_removals.c) */
+	size_t lost;            /* imported messages that the source has lost together (import_removals.c) */
 	uint32_t last_lost_uid; /* the highest of their UIDs at the source */
 	uint32_t next_uid_here; /* before this run has added any */
 	bool is_subscribed, is_here;

@@ -7,6 +7,7 @@
 #include <pthread.h>
 
 #include "arena_grow.h"
+#include "clock.h"
 #include "import.h"
 #include "import_record.h"
 #include "json.h"
@@ -143,6 +144,23 @@ static bool find_hidden_mail(struct task *t)
 	return true;
 }
 
+/* An import changes accounts all the time, and must not cause one search of many users after another. */
+static bool find_hidden_mail_if_due(struct task *t)
+{
+	static uint64_t due_ms, term;
+	const uint64_t now_ms = clock_mono_ms();
+
+	if (term == background_term() && now_ms < due_ms) {
+		background_wake(&hidden_mail, due_ms - now_ms);
+		return true;
+	}
+	term = background_term();
+	if (!find_hidden_mail(t))
+		return false;
+	due_ms = clock_mono_ms() + unswitched_count * HIDDEN_SEARCH_MS_PER_USER;
+	return true;
+}
+
 static uint64_t hidden_search_interval_ms(const struct backend *b)
 {
 	const size_t count = unswitched_count;
@@ -152,7 +170,7 @@ static uint64_t hidden_search_interval_ms(const struct backend *b)
 
 struct background_job hidden_mail = {
 	.name = "hidden-mail",
-	.run = find_hidden_mail,
+	.run = find_hidden_mail_if_due,
 	.on_new_term = true,
 	.on_records = ACCOUNT_RECORDS,
 	.delay_ms = HIDDEN_SEARCH_DELAY_MS,

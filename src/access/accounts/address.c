@@ -14,8 +14,8 @@
 
 const char *target_field(enum target_kind kind)
 {
-	static const char *const fields[TARGET_KINDS] = { "accounts", "folders", "aliases",
-		                                          "forwards", "groups",  "domains" };
+	static const char *const fields[TARGET_KINDS] = { "accounts", "folders", "aliases", "forwards",
+		                                          "groups",   "domains", "discards" };
 
 	return fields[kind];
 }
@@ -23,10 +23,12 @@ const char *target_field(enum target_kind kind)
 const char *alias_target_at(const json_t *record, enum target_kind kind, size_t index)
 {
 	const json_t *values = json_object_get(record, target_field(kind));
-	const bool has_guard = kind == TARGET_ACCOUNT &&
-	                       bytes_equal_str(bytes_of(json_string_value(json_array_get(values, 0))), ALIAS_GUARD);
+	const struct bytes first = bytes_of(json_string_value(json_array_get(values, 0)));
+	const bool is_guard = bytes_equal_str(first, ALIAS_GUARD) || bytes_equal_str(first, ALIAS_DISCARD_GUARD);
 
-	return json_string_value(json_array_get(values, has_guard ? index + 1 : index));
+	if (kind == TARGET_ACCOUNT && is_guard)
+		index++;
+	return json_string_value(json_array_get(values, index));
 }
 
 struct bytes target_group_name(struct bytes value)
@@ -307,7 +309,10 @@ static bool expand_target(struct registry_txn *t, enum target_kind kind, const c
 		return expand_record(t, peek_alias(t, bytes_of(value)), depth + 1, targets, why);
 	if (kind == TARGET_GROUP)
 		return expand_group(t, value, targets, why);
-	append_target(targets, (struct address_target){ kind, value, "" });
+	if (kind == TARGET_DISCARD)
+		targets->discards = true;
+	else
+		append_target(targets, (struct address_target){ kind, value, "" });
 	return true;
 }
 
@@ -390,7 +395,7 @@ bool address_has_postmaster(struct registry_txn *t, const struct config *config,
 	(void)address_postmasters(t, address_split(key).domain, &targets, NULL);
 	if (targets.count == 0)
 		(void)alias_expand(t, alias_find_catch_all(t, key), &targets, NULL);
-	found = targets.count > 0 || address_account(t, config, key, &user);
+	found = targets.count > 0 || targets.discards || address_account(t, config, key, &user);
 	arena_fini(&a);
 	return found;
 }

@@ -12,6 +12,9 @@
 /* An entry among the accounts of an alias that has a group or a domain as a target. Earlier releases cannot find this
  * account, so they defer the mail instead of ignoring those targets. */
 #define ALIAS_GUARD "needs-roost-0.4.0"
+/* It replaces ALIAS_GUARD in an alias that discards mail. */
+#define ALIAS_DISCARD_GUARD "needs-discarding"
+#define ALIAS_DISCARD "/dev/null"
 
 #define ADDRESS_MAX_LENGTH 320    /* bytes */
 #define ADDRESS_MAX_DEPTH 8       /* aliases in one chain */
@@ -47,6 +50,7 @@ enum target_kind {
 	TARGET_FORWARD, /* an outside address */
 	TARGET_GROUP,   /* "GROUP-ID/NAME", so that a new group of that name inherits nothing */
 	TARGET_DOMAIN,  /* the only target of the alias "@DOMAIN", which makes that an alias domain */
+	TARGET_DISCARD, /* ALIAS_DISCARD */
 	TARGET_KINDS,
 };
 /* The array's field in the record. */
@@ -69,6 +73,7 @@ struct address_targets {
 	struct arena *arena;
 	struct address_target *at;
 	size_t count;
+	bool discards; /* a TARGET_DISCARD was reached, so the mail is accepted even if COUNT is 0 */
 	struct map *seen;
 	struct map *folder_tags; /* by name; may be NULL */
 };

@@ -87,13 +87,16 @@ static json_t *edit_targets(json_t *record, enum target_kind kind)
 	return json_object_get(record, target_field(kind));
 }
 
-/* ALIAS_GUARD is the first account for as long as it is needed. */
+/* A guard is the first account for as long as it is needed. */
 static void update_guard(json_t *record)
 {
 	json_t *accounts = json_object_get(record, target_field(TARGET_ACCOUNT));
 
 	(void)json_array_remove(accounts, position_of(accounts, ALIAS_GUARD));
-	if (alias_target_at(record, TARGET_GROUP, 0) != NULL || alias_target_at(record, TARGET_DOMAIN, 0) != NULL)
+	(void)json_array_remove(accounts, position_of(accounts, ALIAS_DISCARD_GUARD));
+	if (alias_target_at(record, TARGET_DISCARD, 0) != NULL)
+		(void)json_array_insert_new(edit_targets(record, TARGET_ACCOUNT), 0, json_string(ALIAS_DISCARD_GUARD));
+	else if (alias_target_at(record, TARGET_GROUP, 0) != NULL || alias_target_at(record, TARGET_DOMAIN, 0) != NULL)
 		(void)json_array_insert_new(edit_targets(record, TARGET_ACCOUNT), 0, json_string(ALIAS_GUARD));
 }
 
@@ -102,7 +105,7 @@ static void set_indexed(struct registry_txn *t, enum target_kind kind, const cha
 {
 	struct buffer key = { 0 };
 
-	if (kind == TARGET_FORWARD || value == NULL)
+	if (kind == TARGET_FORWARD || kind == TARGET_DISCARD || value == NULL)
 		return;
 	alias_add_index_prefix(&key, kind, bytes_of(value));
 	buffer_add(&key, name);

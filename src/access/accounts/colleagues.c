@@ -155,7 +155,7 @@ static bool target_justifies_alias(struct colleague_search *s, enum target_kind 
 	if (kind == TARGET_GROUP)
 		return target_group(s->t, bytes_of(value)) != NULL;
 	if (kind != TARGET_ALIAS)
-		return true;
+		return kind != TARGET_DISCARD;
 	if (w->budget == 0)
 		return false;
 	w->budget--;

@@ -22,6 +22,8 @@
 #define NAMING_KNOWS_COLLEAGUES "colleagues"
 /* A flag in such a record: the daemon lets devices send (device.h). */
 #define NAMING_KNOWS_DEVICES "devices"
+/* A flag in such a record: the daemon follows the aliases that discard mail. */
+#define NAMING_KNOWS_DISCARDS "discarding_aliases"
 /* A flag in such a record: the daemon empties Trash and Junk as each domain has chosen (domain_expiry.h). */
 #define NAMING_KNOWS_DOMAIN_EXPIRY "domain_expiry"
 /* A flag in such a record: the daemon applies the rules of the site and of domains (mail_rules.h). */

@@ -44,7 +44,7 @@ static json_t *describe_target(struct api_call *call, enum target_kind kind, con
 {
 	struct buffer name = { 0 };
 	const bool exists = alias_target_name(call->registry, call->config, kind, bytes_of(value), &name);
-	const bool is_visible = kind == TARGET_FORWARD ||
+	const bool is_visible = kind == TARGET_FORWARD || kind == TARGET_DISCARD ||
 	                        route_is_in_domain(call, buffer_bytes(&name), call->caller.domain);
 	json_t *target = json_pack("{s:s s:o s:b}", "kind", alias_target_kind(kind), "target",
 	                           route_text_or_null(is_visible ? buffer_bytes(&name) : BYTES_NONE), "deleted",
@@ -108,6 +108,8 @@ static bool add_domain_admins_target(struct api_call *call, const char *text, js
 	const char *key = key_of_address(call, text);
 	struct account user;
 
+	if (strcmp(text, ALIAS_DISCARD) == 0)
+		return json_array_append_new(operands, json_string(text)) == 0;
 	if (text[0] == '@')
 		return api_fail(call, 403, "only the cluster's administrator can make a domain an alias of another");
 	if (bytes_starts_nocase(bytes_of(text), BYTES_LIT(GROUP_TARGET_PREFIX)))
@@ -200,13 +202,13 @@ static json_t *delete_target(struct api_call *call)
 
 /* clang-format off */
 #define ALIAS_TYPE \
-	"{address:string targets:[{kind:'user'|'alias'|'folder'|'forward'|'group'|'domain' target:string|null deleted:boolean}] " \
+	"{address:string targets:[{kind:'user'|'alias'|'folder'|'forward'|'group'|'domain'|'discard' target:string|null deleted:boolean}] " \
 	"hidden:boolean}"
 #define ALIAS_HELP "`local@domain`, `local` for every domain, or `@domain` for a catch-all or an alias domain."
 #define INPUT_ALIAS { "alias", .help = ALIAS_HELP, .resolve = existing_alias, .as = API_OPERAND }
 #define INPUT_HIDDEN_ALIAS { "hidden", "boolean", .help = "Whether the alias is left out of the domain's address book." }
 #define INPUTS_OF_TARGETS \
-	{ "targets", "[string]", .help = "Users, other aliases, `group:NAME`, addresses at other sites, or `@domain` for an alias domain." }, \
+	{ "targets", "[string]", .help = "Users, other aliases, `group:NAME`, addresses at other sites, `/dev/null`, or `@domain` for an alias domain." }, \
 	{ "folders", "[string]", .help = "Shared folders.", .resolve = folder_any }, \
 	{ "forwards", "[string]", .help = "Addresses that the MTA gets, even if they are in the site's domains." }
 #define TARGETS_HELP \

@@ -85,11 +85,15 @@ static bool find_tested_targets(const struct args *a, struct registry_txn *t, st
 	}
 	if (account_alias_targets(t, a->config, address, targets) && targets->count > 0)
 		return true;
+	if (targets->discards)
+		return fault_set(why, FAULT_CLIENT, "that alias discards all mail");
 	if (bytes_equal_str(address_split(key).local, "postmaster") &&
 	    !address_postmasters(t, address_split(key).domain, targets, why))
 		return false;
 	if (targets->count == 0 && catch_all.n > 0 && !alias_expand(t, catch_all, targets, why))
 		return false;
+	if (targets->count == 0 && targets->discards)
+		return fault_set(why, FAULT_CLIENT, "the catch-all discards all mail");
 	if (targets->count == 0)
 		return fault_set(why, FAULT_CLIENT, "no user, alias or catch-all has that address");
 	return true;

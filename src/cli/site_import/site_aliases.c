@@ -81,7 +81,7 @@ static bool check_site_alias(const struct site_item *item, struct fault *why)
 	const struct site_alias *alias = item->value;
 
 	for (size_t i = 0; i < alias->count; i++) {
-		if (alias->targets[i].to.kind == TARGET_DOMAIN && !alias_check_daemons(item->run->config, why))
+		if (!alias_check_daemons(item->run->config, alias->targets[i].to.kind, why))
 			return false;
 	}
 	return item->outcome != SITE_ADDED || alias_check_no_inbox(item->run->config, bytes_of(item->name), why);

@@ -8,7 +8,8 @@
 
 const char *alias_target_kind(enum target_kind kind)
 {
-	static const char *const kinds[TARGET_KINDS] = { "user", "folder", "alias", "forward", "group", "domain" };
+	static const char *const kinds[TARGET_KINDS] = { "user",  "folder", "alias",  "forward",
+		                                         "group", "domain", "discard" };
 
 	return kinds[kind];
 }
@@ -45,8 +46,12 @@ bool alias_target_name(struct registry_txn *t, const struct config *config, enum
 	return kind != TARGET_ALIAS || registry_peek(t, ALIAS_RECORDS, value) != NULL;
 }
 
-bool alias_check_daemons(const struct config *config, struct fault *why)
+bool alias_check_daemons(const struct config *config, enum target_kind kind, struct fault *why)
 {
+	if (kind == TARGET_DISCARD)
+		return daemon_features_check(config, NAMING_KNOWS_DISCARDS, "an alias can discard mail", why);
+	if (kind != TARGET_GROUP && kind != TARGET_DOMAIN)
+		return true;
 	return daemon_features_check(config, NAMING_KNOWS_GROUPS_AND_DOMAINS, "a group or a domain can be a target",
 	                             why);
 }

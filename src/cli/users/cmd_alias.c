@@ -155,6 +155,10 @@ static bool find_target(struct alias_change *c, struct registry_txn *t, const ch
 {
 	struct bytes real;
 
+	if (strcmp(word, ALIAS_DISCARD) == 0) {
+		*target_r = (struct address_target){ TARGET_DISCARD, word, word };
+		return true;
+	}
 	if (is_group_word(word))
 		return find_group_target(c, t, word, target_r, why);
 	if (word[0] == '@')
@@ -166,8 +170,12 @@ static bool find_target(struct alias_change *c, struct registry_txn *t, const ch
 static bool check_daemons_know_targets(const struct args *a, struct fault *why)
 {
 	for (size_t i = 1; i < a->count; i++) {
+		if (strcmp(a->operands[i], ALIAS_DISCARD) == 0)
+			return alias_check_daemons(a->config, TARGET_DISCARD, why); /* it is the newest kind */
+	}
+	for (size_t i = 1; i < a->count; i++) {
 		if (is_group_word(a->operands[i]) || a->operands[i][0] == '@')
-			return alias_check_daemons(a->config, why);
+			return alias_check_daemons(a->config, TARGET_GROUP, why);
 	}
 	return true;
 }
@@ -232,6 +240,8 @@ static bool remove_group_named(struct alias_change *c, struct registry_txn *t, c
 
 static bool remove_target_named(struct alias_change *c, struct registry_txn *t, const char *word)
 {
+	if (strcmp(word, ALIAS_DISCARD) == 0)
+		return alias_remove(t, c->name, &(struct address_target){ TARGET_DISCARD, word, word });
 	if (is_group_word(word))
 		return remove_group_named(c, t, word);
 	if (word[0] == '@')
@@ -405,7 +415,8 @@ const struct cli_command roost_alias_add = {
 	.name = "alias add",
 	.summary = "Create an alias, or add targets to it",
 	.operands = "ALIAS [TARGET...]",
-	.description = "A TARGET is a user, another alias, `group:NAME`, or an address in a domain of another site. With "
+	.description = "A TARGET is a user, another alias, `group:NAME`, an address in a domain of another site, or "
+	               "`/dev/null`, which discards the mail. With "
 	               "the TARGET `@DOMAIN`, the ALIAS `@OTHER` gives every address of DOMAIN a twin in OTHER. The "
 	               "command refuses loops, and an ALIAS that is a user's address.",
 	.example = "roost alias add sales@example.org fred anna\n"

@@ -136,6 +136,7 @@ static bool publish_rules(void *arg, struct registry_txn *t, struct fault *why)
 	registry_set_flag(own, NAMING_KNOWS_MAIL_RULES, true);
 	registry_set_flag(own, NAMING_KNOWS_PASSLIB_HASHES, true);
 	registry_set_flag(own, NAMING_KNOWS_DEVICES, true);
+	registry_set_flag(own, NAMING_KNOWS_DISCARDS, true);
 	registry_set_flag(own, NAMING_KNOWS_DOMAIN_EXPIRY, true);
 	registry_set_flag(own, NAMING_KNOWS_SEND_AS, true);
 	older_daemons_write(t, own);

@@ -239,7 +239,7 @@ static enum fe_address_result expand_alias(struct fe_lookup *l, struct registry_
 	l->has_alias = true;
 	if (!alias_expand(t, name, &l->targets, &l->why))
 		return FE_ADDRESS_DEFERRED;
-	return l->targets.count > 0 ? FE_ADDRESS_FOUND : FE_ADDRESS_UNKNOWN;
+	return l->targets.count > 0 || l->targets.discards ? FE_ADDRESS_FOUND : FE_ADDRESS_UNKNOWN;
 }
 
 static enum fe_address_result find_catch_all(struct fe_lookup *l, struct registry_txn *t, struct bytes key,

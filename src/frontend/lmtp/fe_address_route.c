@@ -100,6 +100,13 @@ static enum fe_address_result route_targets(struct fe_lookup *l, bool is_own_add
 	if (forwards > 0 && !l->is_local_only)
 		return fe_address_defer(l, "this alias forwards to other sites, so the MTA has to look it up in the "
 		                           "socketmap \"aliases\"");
+	if (l->targets.count == 0 && l->targets.discards) {
+		struct fe_recipient r = { .address = bytes_to_str(l->address) };
+
+		fe_recipient_discard(&r);
+		add(arg, &r);
+		return FE_ADDRESS_FOUND;
+	}
 	for (const struct address_target *t = l->targets.at; t < l->targets.at + l->targets.count; t++) {
 		struct fe_recipient r;
 

@@ -53,6 +53,8 @@ struct fe_recipient {
 void fe_recipient_fini(struct fe_recipient *r);
 /* Defer R, a target of an alias, before any server is asked. */
 void fe_recipient_defer(struct fe_recipient *r, const char *why);
+/* Accept the message for R, an alias that discards it. No server is asked. */
+void fe_recipient_discard(struct fe_recipient *r);
 
 /* fe_lmtp_alias.c: an alias has one RCPT and one reply, but several recipients. */
 

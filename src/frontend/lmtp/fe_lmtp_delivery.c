@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "address.h"
 #include "alloc.h"
 #include "clock.h"
 #include "fe_lmtp_pool.h"
@@ -109,6 +110,12 @@ void fe_recipient_defer(struct fe_recipient *r, const char *why)
 
 	(void)snprintf(reply, sizeof(reply), "451 4.3.0 %s", why);
 	answer(r, outcome_of_scope(cause_scope(CAUSE_NOT_READY)), reply);
+}
+
+void fe_recipient_discard(struct fe_recipient *r)
+{
+	(void)snprintf(r->server, sizeof(r->server), "%s", ALIAS_DISCARD); /* for the trace */
+	answer(r, OUTCOME_IGNORED, "250 2.1.5 ok");
 }
 
 static void free_delivery(struct fe_delivery *d)

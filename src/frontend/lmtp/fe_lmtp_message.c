@@ -106,6 +106,8 @@ static void deliver(struct fe_lmtp *s)
 	fe_message_unref(m);
 	free(group);
 	free(taken);
+	if (s->delivery_count == 0)
+		finish(s); /* all recipients discard the message */
 }
 
 static void end_of_data(struct fe_lmtp *s)

@@ -69,7 +69,7 @@ static void add_recipient(void *arg, const struct fe_recipient *r)
 static bool are_all_deferred(const struct fe_lmtp *s, size_t first)
 {
 	for (size_t i = first; i < s->rcpt_count; i++) {
-		if (!s->rcpts[i].is_answered)
+		if (!s->rcpts[i].is_answered || s->rcpts[i].reply[0] == '2')
 			return false;
 	}
 	return true;
@@ -92,7 +92,7 @@ static void accept_rcpt(struct fe_lmtp *s, size_t first, bool ignores_quota)
 		s->rcpts[i].ignores_quota = ignores_quota;
 		s->rcpts[i].shares_rcpt = i > first;
 	}
-	if (s->rcpt_count > first + 1 || !check_recipient(s))
+	if (s->rcpt_count > first + 1 || s->rcpts[first].is_answered || !check_recipient(s))
 		line_session_reply(&s->line, "250 2.1.5 ok");
 }
 

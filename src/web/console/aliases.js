@@ -9,7 +9,7 @@ import { rememberQuery } from "../shared/shell.js";
 import { badge, button, card, facts, heading, quiet, table } from "../shared/widgets.js";
 import { addButton, change, commas, go, link, qualified, rowButton, userLink } from "./parts.js";
 
-const KINDS = { user: "User", alias: "Alias", folder: "Shared folder", forward: "Outside address", group: "Group", domain: "Domain" };
+const KINDS = { user: "User", alias: "Alias", folder: "Shared folder", forward: "Outside address", group: "Group", domain: "Domain", discard: "Discarded" };
 const MAX_LISTED = 4;
 
 function targetFields(value) {

@@ -10,6 +10,20 @@
 
 #define MAX_SOURCE_TARGETS 250 /* addresses of one lookup that LDAP or SQL is asked for */
 
+static const struct config *config_of_lookup(const struct fe_lookup *l)
+{
+	return l->fe != NULL ? l->fe->config : l->command.config;
+}
+
+/* A command knows only the users who have an account. */
+static enum source_result ask_for_lookup(struct fe_lookup *l, enum source_question question, struct bytes name,
+                                         struct source_answer *answer_r)
+{
+	if (l->fe == NULL)
+		return SOURCE_NOT_FOUND;
+	return sources_ask(&l->asker, question, name, answer_r, &l->why);
+}
+
 enum fe_address_result fe_address_defer(struct fe_lookup *l, const char *why)
 {
 	(void)fault_set(&l->why, FAULT_TRANSIENT, "%s", why);
@@ -28,7 +42,7 @@ static enum fe_address_result unknown_if_certain(struct fe_lookup *l, struct reg
 static enum fe_address_result unknown_if_agreed(struct fe_lookup *l, struct registry_txn *t,
                                                 enum lookup_subject subject)
 {
-	if (!lookup_rules_differ(l->fe->role, t, subject))
+	if (l->fe == NULL || !lookup_rules_differ(l->fe->role, t, subject))
 		return FE_ADDRESS_UNKNOWN;
 	l->is_disputed = true;
 	if (subject == LOOKUP_BEFORE_REFUSAL && !lookup_rules_differ(l->fe->role, t, LOOKUP_OF_USERS))
@@ -53,8 +67,11 @@ static enum fe_address_result result_of_source(struct fe_lookup *l, enum source_
  * before it reports its mailboxes. A server that is awaited after that must not delay mail to other sites. */
 static bool awaits_restore(struct fe_lookup *l, struct registry_txn *t)
 {
-	struct locations *p = l->fe->locations;
+	struct locations *p;
 
+	if (l->fe == NULL)
+		return false;
+	p = l->fe->locations;
 	return (locations_has_awaited(p) && !accounts_are_kept(t)) ||
 	       (!locations_is_complete(p) && locations_count(p) == 0);
 }
@@ -64,12 +81,12 @@ static enum fe_address_result find_domain(struct fe_lookup *l, struct registry_t
 	struct source_answer answer;
 	enum fe_address_result result;
 
-	if (address_domain_is_ours(t, l->fe->config, domain))
+	if (address_domain_is_ours(t, config_of_lookup(l), domain))
 		return FE_ADDRESS_FOUND;
 	/* The site's default domain needs no record. */
 	if (domain.n > 0 && bytes_equal_nocase(domain, json_get_bytes(naming_of_site(t), "defaultdomain")))
 		return fe_address_defer(l, NAMING_DEFERRAL_TEXT);
-	result = result_of_source(l, sources_ask(&l->asker, SOURCE_DOMAIN, domain, &answer, &l->why));
+	result = result_of_source(l, ask_for_lookup(l, SOURCE_DOMAIN, domain, &answer));
 	if (result == FE_ADDRESS_UNKNOWN)
 		result = unknown_if_agreed(l, t, LOOKUP_OF_DOMAINS);
 	if (result != FE_ADDRESS_UNKNOWN)
@@ -80,11 +97,11 @@ static enum fe_address_result find_domain(struct fe_lookup *l, struct registry_t
 
 static enum fe_address_result find_ours(struct fe_lookup *l, struct registry_txn *t, struct bytes address)
 {
-	const struct bytes key = address_key(l->fe->config, address, &l->arena);
+	const struct bytes key = address_key(config_of_lookup(l), address, &l->arena);
 	struct account user;
 
 	if (alias_find(t, key).n == key.n || alias_find_catch_all(t, key).n > 0 ||
-	    (user_names_have_domains(l->fe->config) && address_account(t, l->fe->config, address, &user)))
+	    (user_names_have_domains(config_of_lookup(l)) && address_account(t, config_of_lookup(l), address, &user)))
 		return FE_ADDRESS_FOUND;
 	return find_domain(l, t, address_split(key).domain);
 }
@@ -97,10 +114,10 @@ static void add_user(struct fe_lookup *l, const char *name)
 /* ADDRESS leads to a mailbox without any alias. */
 static void add_mailbox_of(struct fe_lookup *l, struct bytes address)
 {
-	const struct config *config = l->fe->config;
+	const struct config *config = config_of_lookup(l);
 	struct buffer user = { 0 }, folder = { 0 };
 
-	names_recipient(config, &l->fe->mailbox_names, address, false, &user, &folder);
+	names_recipient(config, l->fe != NULL ? &l->fe->mailbox_names : NULL, address, false, &user, &folder);
 	if (user.n > 0)
 		add_user(l, arena_str(&l->arena, buffer_bytes(&user)));
 	else if (folder.n > 0)
@@ -114,8 +131,13 @@ static void add_mailbox_of(struct fe_lookup *l, struct bytes address)
 static enum locations_result place_of_address(struct fe_lookup *l, struct bytes address)
 {
 	struct fe_recipient r = { 0 };
-	const enum locations_result place = fe_lmtp_route(l->fe, address, &r);
+	enum locations_result place;
+	struct account user;
 
+	if (l->fe == NULL)
+		return address_account(l->command.txn, l->command.config, address, &user) ? LOCATIONS_FOUND
+		                                                                          : LOCATIONS_NONE;
+	place = fe_lmtp_route(l->fe, address, &r);
 	fe_recipient_fini(&r);
 	return place;
 }
@@ -128,7 +150,7 @@ static enum source_question question_of_lookup(const struct fe_lookup *l)
 /* Whether a mailbox, LDAP or SQL has the name of ADDRESS. A disabled entry counts. */
 static enum fe_address_result find_unregistered_name(struct fe_lookup *l, struct bytes address)
 {
-	const struct bytes key = address_key(l->fe->config, address, &l->arena);
+	const struct bytes key = address_key(config_of_lookup(l), address, &l->arena);
 	const enum locations_result place = place_of_address(l, address);
 	struct source_answer answer;
 	enum source_result found;
@@ -137,7 +159,7 @@ static enum fe_address_result find_unregistered_name(struct fe_lookup *l, struct
 		return fe_address_defer(l, "that mailbox is not known now, try again later");
 	if (place != LOCATIONS_NONE)
 		return FE_ADDRESS_FOUND;
-	found = sources_ask(&l->asker, question_of_lookup(l), key, &answer, &l->why);
+	found = ask_for_lookup(l, question_of_lookup(l), key, &answer);
 	return found == SOURCE_REFUSED ? FE_ADDRESS_FOUND : result_of_source(l, found);
 }
 
@@ -147,9 +169,9 @@ static enum fe_address_result find_name_of_form(struct fe_lookup *l, struct regi
 	struct bytes spellings[ADDRESS_MAX_SPELLINGS];
 	size_t count;
 
-	if (address_name_is_taken(t, l->fe->config, form))
+	if (address_name_is_taken(t, config_of_lookup(l), form))
 		return FE_ADDRESS_FOUND;
-	count = address_spellings(t, l->fe->config, form, &l->arena, spellings);
+	count = address_spellings(t, config_of_lookup(l), form, &l->arena, spellings);
 	for (size_t i = 0; i < count && result == FE_ADDRESS_UNKNOWN; i++)
 		result = find_unregistered_name(l, spellings[i]);
 	return result;
@@ -159,7 +181,7 @@ static enum fe_address_result find_name_of_form(struct fe_lookup *l, struct regi
 static enum fe_address_result find_form(struct fe_lookup *l, struct registry_txn *t, struct bytes address,
                                         struct bytes *form_r)
 {
-	const struct subaddress_forms forms = address_forms(l->fe->config, address, &l->arena);
+	const struct subaddress_forms forms = address_forms(config_of_lookup(l), address, &l->arena);
 
 	*form_r = address;
 	if (forms.count == 1)
@@ -220,7 +242,7 @@ static enum fe_address_result ask_source(struct fe_lookup *l, struct registry_tx
                                          bool *is_refused_r)
 {
 	struct source_answer answer;
-	const enum source_result found = sources_ask(&l->asker, question_of_lookup(l), key, &answer, &l->why);
+	const enum source_result found = ask_for_lookup(l, question_of_lookup(l), key, &answer);
 	enum fe_address_result result = result_of_source(l, found);
 
 	*is_refused_r = found == SOURCE_REFUSED;
@@ -298,7 +320,7 @@ static enum fe_address_result resolve_without_alias(struct fe_lookup *l, struct 
                                                     enum locations_result place, const struct account *account,
                                                     unsigned depth)
 {
-	const struct bytes key = address_key(l->fe->config, address, &l->arena);
+	const struct bytes key = address_key(config_of_lookup(l), address, &l->arena);
 	struct bytes real;
 
 	if (place == LOCATIONS_FOUND || (account != NULL && account->state != ACCOUNT_EMPTY)) {
@@ -308,7 +330,7 @@ static enum fe_address_result resolve_without_alias(struct fe_lookup *l, struct 
 	}
 	if (place == LOCATIONS_FAILED)
 		return fe_address_defer(l, "the mailbox is not ready, try again later");
-	real = address_follow_domain(t, l->fe->config, address, &l->arena);
+	real = address_follow_domain(t, config_of_lookup(l), address, &l->arena);
 	/* Postfix folds the case beyond ASCII when it decides whether to accept a recipient, but not afterwards. */
 	if (bytes_equal(real, address) && place == LOCATIONS_NONE && account == NULL)
 		real = address_fold_case(address, &l->arena);
@@ -340,7 +362,7 @@ static bool visit_address(struct fe_lookup *l, struct bytes key, struct bytes ad
 static enum fe_address_result resolve_address(struct fe_lookup *l, struct registry_txn *t, struct bytes address,
                                               unsigned depth)
 {
-	const struct bytes key = address_key(l->fe->config, address, &l->arena);
+	const struct bytes key = address_key(config_of_lookup(l), address, &l->arena);
 	const enum locations_result place = place_of_address(l, address);
 	enum fe_address_result result;
 	struct account account;
@@ -353,7 +375,7 @@ static enum fe_address_result resolve_address(struct fe_lookup *l, struct regist
 	if (place != LOCATIONS_FOUND) {
 		const struct bytes alias = alias_find(t, key);
 
-		has_account = address_account(t, l->fe->config, address, &account);
+		has_account = address_account(t, config_of_lookup(l), address, &account);
 		if (!has_account && unknown_if_certain(l, t) == FE_ADDRESS_DEFERRED)
 			return FE_ADDRESS_DEFERRED;
 		if (!has_account && place != LOCATIONS_FAILED && alias.n > 0 &&
@@ -399,7 +421,7 @@ static enum fe_address_result await_lookup_barrier(struct fe_lookup *l)
 
 enum fe_address_result fe_lookup_confirm_unknown(struct fe_lookup *l)
 {
-	if (!locations_is_complete(l->fe->locations))
+	if (l->fe == NULL || !locations_is_complete(l->fe->locations))
 		return FE_ADDRESS_UNKNOWN;
 	/* The directory may serve its list but not its registry. */
 	if (!registry_suits(REGISTRY_TO_DESTROY))
@@ -415,6 +437,28 @@ static enum fe_address_result await_promised_inboxes(struct fe_lookup *l)
 	                                  : await_lookup_barrier(l);
 }
 
+static enum fe_address_result resolve_in_any_form(struct fe_lookup *l, struct registry_txn *t, struct bytes address)
+{
+	enum fe_address_result result;
+
+	fe_lookup_forget(l);
+	l->address = unmarked_address(l, address);
+	result = find_certain_form(l, t, l->address, &l->form);
+	if (result == FE_ADDRESS_FOUND)
+		result = resolve_address(l, t, l->form, 1);
+	if (!bytes_equal(l->form, l->address))
+		l->is_direct = false; /* backends know only '+' */
+	return result;
+}
+
+enum fe_address_result fe_address_predict(struct fe_lookup *l, struct bytes address, bool *is_ours_r)
+{
+	const enum fe_address_result result = find_ours(l, l->command.txn, address);
+
+	*is_ours_r = result != FE_ADDRESS_UNKNOWN;
+	return result == FE_ADDRESS_DEFERRED ? result : resolve_in_any_form(l, l->command.txn, address);
+}
+
 enum fe_address_result fe_address_resolve(struct fe_lookup *l, struct bytes address)
 {
 	struct registry_txn *t;
@@ -422,16 +466,10 @@ enum fe_address_result fe_address_resolve(struct fe_lookup *l, struct bytes addr
 
 	if (!frontend_allows(l->fe, GATE_CLIENTS))
 		return fe_address_defer(l, "the mailbox list is not there yet");
-	if (naming_misreads(l->fe->config, address))
+	if (naming_misreads(config_of_lookup(l), address))
 		return fe_address_defer(l, NAMING_DEFERRAL_TEXT);
-	fe_lookup_forget(l);
-	l->address = unmarked_address(l, address);
 	t = registry_read();
-	result = find_certain_form(l, t, l->address, &l->form);
-	if (result == FE_ADDRESS_FOUND)
-		result = resolve_address(l, t, l->form, 1);
-	if (!bytes_equal(l->form, l->address))
-		l->is_direct = false; /* backends know only '+' */
+	result = resolve_in_any_form(l, t, address);
 	if (result == FE_ADDRESS_UNKNOWN)
 		result = unknown_if_agreed(l, t, LOOKUP_BEFORE_REFUSAL);
 	if (result != FE_ADDRESS_WAITS && registry_has_failed(t, NULL))

@@ -22,6 +22,10 @@ struct fe_lookup {
 	struct frontend *fe;
 	bool is_delivery; /* else an MTA only asks, and no account is created */
 	struct source_asker asker;
+	struct {
+		const struct config *config;
+		struct registry_txn *txn;
+	} command; /* for fe_address_predict() */
 
 	struct bytes address;           /* without ADDRESS_LOCAL_ONLY */
 	struct bytes form;              /* ADDRESS with '+' before its detail (address_forms.h) */
@@ -50,6 +54,9 @@ typedef void fe_recipient_fn(void *arg, const struct fe_recipient *r);
 enum fe_address_result fe_address_route(struct fe_lookup *l, struct bytes address, fe_recipient_fn *add, void *arg);
 /* Set the targets, whose mailboxes need not be ready. Unless IS_DELIVERY, a postmaster may have none. */
 enum fe_address_result fe_address_resolve(struct fe_lookup *l, struct bytes address);
+/* The same in a command, whose L has COMMAND instead of FE. It never waits. Each account counts as a mailbox, and LDAP
+ * and SQL are not asked. *IS_OURS_R is the answer of fe_address_is_ours(). End with fe_lookup_forget(). */
+enum fe_address_result fe_address_predict(struct fe_lookup *l, struct bytes address, bool *is_ours_r);
 /* Set only FORM, for the ADDRESS of L. The result is not FE_ADDRESS_UNKNOWN. */
 enum fe_address_result fe_address_find_form(struct fe_lookup *l);
 /* Whether DOMAIN is the default domain, has a record, or is in LDAP or SQL. */

@@ -147,7 +147,7 @@ layer_uses = {
   'cli/sharing': ['cli/domains'],
   'cli/users': ['cli/sharing', 'cli/queue', 'cli/sieve', 'cli/status'],
   'cli/rules': ['verdict', 'cli/trace', 'cli/users'],
-  'cli/site_import': ['cli/users'],
+  'cli/site_import': ['cli/users', 'frontend/lmtp'],
   'cli/servers': ['cli/config', 'cli/domains', 'cli/store'],
   'cli/archive': ['cli/status'],
   'cli/repository': ['cli/archive', 'cli/store'],

@@ -1,6 +1,8 @@
 /* cmd_import_site.c - `roost import-site`: copies the domains, aliases, forwarding, out-of-office replies and DKIM keys
  * of another site. It reads all sources before it changes anything. */
 #include "command.h"
+#include "postfix_settings.h"
+#include "postfix_table.h"
 #include "registry_remote.h"
 #include "site_import.h"
 
@@ -10,10 +12,8 @@ static bool read_site_sources(struct site_import *run, struct fault *why)
 		const char *option;
 		bool (*read)(struct site_import *run, const char *path, struct fault *why);
 	} readers[] = {
-		{ "--domains", site_read_domains },
-		{ "--virtual", site_read_virtual },
-		{ "--sql", site_read_sql },
-		{ "--dkim", site_read_keys },
+		{ "--domains", site_read_domains }, { "--virtual", site_read_virtual }, { "--users", site_read_users },
+		{ "--sql", site_read_sql },         { "--dkim", site_read_keys },
 	};
 	const char *path;
 
@@ -23,8 +23,26 @@ static bool read_site_sources(struct site_import *run, struct fault *why)
 				return fault_context(why, "nothing was changed");
 		}
 	}
+	if (!postfix_settings_read(run, why))
+		return fault_context(why, "nothing was changed");
 	site_find_declarations(run);
 	return true;
+}
+
+static bool import_site_items(struct site_import *run, struct fault *why)
+{
+	const struct postfix_table *table = postfix_table_new(run);
+
+	if (!site_import_domains(run, why) || !site_import_keys(run, why))
+		return false;
+	if (!postfix_settings_look_up(run, why) || !site_import_addresses(run, why))
+		return false;
+	if (!site_import_replies(run, why))
+		return false;
+	postfix_settings_report(run);
+	if (run->is_incomplete || run->sources.count == 0)
+		return true;
+	return site_prove_addresses(table, why);
 }
 
 static bool import_site(struct site_import *run, struct fault *why)
@@ -32,9 +50,10 @@ static bool import_site(struct site_import *run, struct fault *why)
 	if (!read_site_sources(run, why) || (run->registry = registry_remote_open(run->config, NULL, why)) == NULL)
 		return false;
 	site_report_begin(run);
-	if (!site_import_domains(run, why) || !site_import_keys(run, why) || !site_import_addresses(run, why) ||
-	    !site_import_replies(run, why))
+	if (!import_site_items(run, why)) {
+		site_report_failures(run);
 		return fault_context(why, "the import has stopped, and can be repeated");
+	}
 	site_report_end(run);
 	return true;
 }
@@ -56,6 +75,9 @@ static int run_import_site(const struct args *a)
 	run.addresses = site_map_new(&run);
 	run.claimed = site_map_new(&run);
 	run.rule_support = site_map_new(&run);
+	run.planned = site_map_new(&run);
+	run.forwarders = site_map_new(&run);
+	run.site_domains = site_map_new(&run);
 	status = import_site(&run, &why) ? run.counts[SITE_FAILED] > 0 : command_failed(&why);
 	registry_remote_close(&run.registry);
 	arena_fini(&arena);
@@ -87,14 +109,23 @@ const struct cli_command roost_import_site = {
 	               "Roost, and the settings of users who are switched. If some items cannot be imported, they are "
 	               "listed as FAILED, the others still are imported, and the exit status is 1.\n"
 	               "\n"
+	               "The report ends with the old addresses whose next message would end elsewhere than under "
+	               "Postfix, also in a dry run. They are listed as DIFFERS, and do not change the exit status.\n"
+	               "\n"
 	               "The default queries fit PostfixAdmin. An empty QUERY is skipped.",
-	.example = "roost import-site --virtual /etc/postfix/virtual --dry-run\n"
+	.example = "roost import-site --virtual virtual --users passwd --postconf main.cf --dry-run\n"
 	           "roost import-site --dkim /etc/opendkim/keys\n"
 	           "roost import-site --sql postfixadmin.conf",
 	.manual = "reference/import.md",
 	.options = OPTIONS(
 		{ .name = "--virtual", .value = "FILE", .flags = OPTION_REPEATS | OPTION_NOT_EMPTY,
 		  .help = "Read a table in the format of Postfix's virtual(5)." },
+		{ .name = "--users", .value = "FILE", .flags = OPTION_REPEATS | OPTION_NOT_EMPTY,
+		  .help = "Read the old site's users from a list, a passwd-file or a table of mailboxes." },
+		{ .name = "--postconf", .value = "FILE", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "Read the old Postfix's settings from the output of `postconf`, or from its `main.cf`." },
+		{ .name = "--local-domain", .value = "NAME", .flags = OPTION_REPEATS | OPTION_NOT_EMPTY,
+		  .help = "A target in this domain is a user, as one at `localhost` is." },
 		{ .name = "--domains", .value = "FILE", .flags = OPTION_REPEATS | OPTION_NOT_EMPTY,
 		  .help = "Read a list of domains." },
 		{ .name = "--dkim", .value = "DIR", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,

@@ -72,3 +72,18 @@ const struct site_user *entry_address_user(const struct entry_address *a)
 {
 	return a->user.id != NULL ? &a->user : a->renamed_user.id != NULL ? &a->renamed_user : NULL;
 }
+
+bool entry_address_is_old_user(const struct entry_address *a)
+{
+	const struct site_import *run = a->run;
+	const struct bytes key = bytes_of(a->key), name = address_split(key).local;
+
+	if (map_get(run->old_users, key) != NULL)
+		return true;
+	if (run->old_users->n == 0)
+		return a->entry != NULL && a->entry->has_itself;
+	if (user_names_have_domains(run->config) &&
+	    !bytes_equal_nocase_str(bytes_of(config_string(run->config, "defaultdomain")), a->domain))
+		return false;
+	return map_get(run->old_users, name) != NULL;
+}

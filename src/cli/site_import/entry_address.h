@@ -39,5 +39,7 @@ struct entry_address *entry_address_of(struct site_import *run, const char *text
 bool entry_addresses_look_up(struct site_import *run, struct fault *why);
 /* The user who has the address A, or had it before a rename. NULL: there is none. */
 const struct site_user *entry_address_user(const struct entry_address *a);
+/* Whether the sources list A as a user, or they list no users and its entry has it as a target. */
+bool entry_address_is_old_user(const struct entry_address *a);
 
 #endif

@@ -93,11 +93,13 @@ static bool replace_site_targets(const struct site_item *item, struct registry_t
 	struct address_targets present = { .arena = scratch }, wanted = { .arena = scratch },
 			       added = { .arena = scratch };
 	const struct bytes name = bytes_of(item->name);
-	const bool is_hidden = json_get_flag(registry_get(t, ALIAS_RECORDS, name), COLLEAGUES_HIDDEN);
+	const struct site_alias *alias = item->value;
+	const json_t *record = registry_get(t, ALIAS_RECORDS, name);
+	const bool is_hidden = record != NULL ? json_get_flag(record, COLLEAGUES_HIDDEN) : alias->starts_hidden;
 	size_t changes = 0;
 
 	read_present_targets(item, t, &present);
-	read_wanted_targets(item->value, &wanted);
+	read_wanted_targets(alias, &wanted);
 	if (wanted.count > ALIAS_MAX_TARGETS)
 		return fault_set(why, FAULT_LIMIT, "it has %zu targets (limit: %d); use a group", wanted.count,
 		                 ALIAS_MAX_TARGETS);
@@ -136,6 +138,7 @@ static bool store_site_alias(const struct site_item *item, struct registry_txn *
 const struct site_kind site_alias_kind = { .noun = "alias",
 	                                   .tag = "alias",
 	                                   .records = ALIAS_RECORDS,
+	                                   .decides_delivery = true,
 	                                   .begin = begin_site_alias,
 	                                   .describe = describe_site_alias,
 	                                   .check = check_site_alias,

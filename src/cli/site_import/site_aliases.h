@@ -16,6 +16,7 @@ struct site_alias {
 	struct site_target *targets;
 	size_t count;
 	bool exists; /* in Roost, before this run */
+	bool starts_hidden;
 
 	/* For site_aliases.c. */
 	bool is_done, is_usable;

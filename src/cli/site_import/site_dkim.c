@@ -151,12 +151,28 @@ static bool provide_site_key(void *arg, struct registry_txn *t, struct fault *wh
 	return dkim_material_provide(t, domain->run->config, bytes_of(domain->name), why);
 }
 
+static void report_unused_selector(struct site_import *run)
+{
+	const char *selector = args_text(run->args, "--selector");
+
+	if (selector == NULL)
+		return;
+	for (size_t i = 0; i < run->keys.count; i++) {
+		const struct site_key *k = run->keys.at[i];
+
+		if (k->domain != NULL && strcasecmp(k->key.selector, selector) == 0)
+			return;
+	}
+	site_decide(run, SITE_CHECK, "", "--selector", "no key has the selector %s", selector);
+}
+
 bool site_import_keys(struct site_import *run, struct fault *why)
 {
 	const struct site_list groups = group_site_keys(run);
 	struct site_list items = { 0 };
 	bool ok;
 
+	report_unused_selector(run);
 	for (size_t i = 0; i < groups.count; i++) {
 		struct site_key *k = choose_site_key(run, groups.at[i]);
 		struct buffer text = { 0 };

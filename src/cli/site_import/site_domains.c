@@ -17,6 +17,7 @@ static bool store_site_domain(const struct site_item *item, struct registry_txn 
 static const struct site_kind site_domain_kind = { .noun = "domain",
 	                                           .tag = "domain",
 	                                           .records = DOMAIN_RECORDS,
+	                                           .decides_delivery = true,
 	                                           .describe = describe_site_domain,
 	                                           .store = store_site_domain };
 

@@ -9,14 +9,16 @@
 #include <string.h>
 
 #include "alias_edit.h"
+#include "postfix_settings.h"
 #include "site_rules.h"
 #include "site_targets.h"
+
+#define FORWARDING_ALIAS ".forwarding" /* follows the user's name */
 
 struct entry_import {
 	struct site_import *run;
 	struct site_list owners; /* struct entry_address, each with its entry */
 	struct site_list aliases, forwardings, removed;
-	struct map *by_user;         /* the forwardings, by account id */
 	struct map *without_mailbox; /* by name, the users who need one as a target or to forward */
 };
 
@@ -36,6 +38,30 @@ static bool has_same_targets(const struct site_entry *a, const struct site_entry
 	return a->targets.count == b->targets.count;
 }
 
+/* In "root@example.org root@localhost", the target is the entry for the name "root", which is the same address in
+ * Roost. Replace such a target of COMPLETE by those of BARE. False: there is none. */
+static bool insert_bare_entry(struct site_import *run, struct site_entry *complete, const struct site_entry *bare)
+{
+	const struct virtual_words words = complete->targets;
+	bool is_inserted = false;
+
+	complete->targets = (struct virtual_words){ 0 };
+	for (size_t i = 0; i < words.count; i++) {
+		const bool is_at_host = bare->is_of_aliases || run->postfix->has_origin ||
+		                        strchr(words.at[i], '@') != NULL;
+
+		if (!is_at_host ||
+		    !bytes_equal_nocase_str(bytes_of(site_target_at_roost(run, words.at[i])), bare->name)) {
+			virtual_words_add(&complete->targets, run->arena, bytes_of(words.at[i]));
+			continue;
+		}
+		is_inserted = true;
+		for (size_t k = 0; k < bare->targets.count; k++)
+			virtual_words_add(&complete->targets, run->arena, bytes_of(bare->targets.at[k]));
+	}
+	return is_inserted;
+}
+
 /* As in Postfix, the first entry of a file counts, the rows of a query add up, and a complete address precedes a name
  * without a domain. */
 static void merge_entry(struct entry_address *owner, struct site_entry *e)
@@ -51,6 +77,9 @@ static void merge_entry(struct entry_address *owner, struct site_entry *e)
 		owner->entry = e;
 		ignored = first;
 	}
+	if (strchr(owner->entry->name, '@') != NULL && strchr(ignored->name, '@') == NULL &&
+	    insert_bare_entry(owner->run, owner->entry, ignored))
+		return;
 	if (!has_same_targets(first, e))
 		site_report(owner->run, SITE_NOTE, ignored->origin.place, owner->key,
 		            "ignored as in Postfix, because %s has the same address", owner->entry->origin.place);
@@ -74,10 +103,23 @@ static void collect_owners(struct entry_import *im)
 	}
 }
 
+/* The alias that gets the targets of OWNER's entry if OWNER is a user. NULL: the forwarding has room for them. */
+static struct entry_address *alias_for_forwarding(const struct entry_address *owner)
+{
+	const struct bytes name = address_split(bytes_of(owner->key)).local;
+
+	if (owner->entry->targets.count - owner->entry->has_itself <= MAX_FORWARD_ADDRESSES)
+		return NULL;
+	return entry_address_of(owner->run, arena_printf(owner->run->arena, "%.*s" FORWARDING_ALIAS "%s",
+	                                                 BYTES_FMT(name), owner->key + name.n));
+}
+
 static bool look_up_entries(struct entry_import *im, struct fault *why)
 {
-	for (size_t i = 0; i < im->owners.count; i++)
+	for (size_t i = 0; i < im->owners.count; i++) {
 		site_targets_prepare(im->owners.at[i]);
+		(void)alias_for_forwarding(im->owners.at[i]);
+	}
 	if (!entry_addresses_look_up(im->run, why))
 		return false;
 	for (size_t i = 0; i < im->owners.count; i++)
@@ -88,12 +130,37 @@ static bool look_up_entries(struct entry_import *im, struct fault *why)
 /* Whether the address has a mailbox at the old site. An alias would prevent the creation of that user. */
 static bool is_old_user(const struct entry_address *owner)
 {
-	return owner->entry->has_itself || map_get(owner->run->old_users, bytes_of(owner->key)) != NULL;
+	return owner->entry->has_itself || entry_address_is_old_user(owner);
 }
 
 static const struct site_user *user_of_entry(const struct entry_address *owner)
 {
 	return owner->may_be_alias && (owner->user.id != NULL || is_old_user(owner)) ? entry_address_user(owner) : NULL;
+}
+
+/* A user can forward to only a few addresses, so the targets of a longer entry become an alias. */
+static void shorten_forwarding(struct entry_import *im, struct entry_address *owner)
+{
+	struct site_import *run = im->run;
+	struct site_entry *e = owner->entry;
+	const struct virtual_words words = e->targets;
+	struct entry_address *alias = alias_for_forwarding(owner);
+
+	if (alias == NULL || user_of_entry(owner) == NULL)
+		return;
+	if (alias->entry != NULL || alias->user.id != NULL)
+		return;
+	alias->may_be_alias = true;
+	alias->entry = arena_alloc(run->arena, sizeof(*alias->entry));
+	*alias->entry = (struct site_entry){ .origin = e->origin, .name = alias->key, .is_generated = true };
+	site_list_add(run, &im->owners, alias);
+	e->targets = (struct virtual_words){ 0 };
+	virtual_words_add(&e->targets, run->arena, bytes_of(alias->key));
+	for (size_t i = 0; i < words.count; i++) {
+		struct site_entry *to = entry_address_of(run, words.at[i]) == owner ? e : alias->entry;
+
+		virtual_words_add(&to->targets, run->arena, bytes_of(words.at[i]));
+	}
 }
 
 static void plan_alias(struct entry_import *im, struct entry_address *owner)
@@ -110,7 +177,9 @@ static void plan_alias(struct entry_import *im, struct entry_address *owner)
 		            "Roost does not have this user; " SITE_USER_HINT);
 	} else {
 		item->value = owner->import = arena_alloc(run->arena, sizeof(*owner->import));
-		*owner->import = (struct site_alias){ .item = item, .exists = strcmp(owner->alias, owner->key) == 0 };
+		*owner->import = (struct site_alias){ .item = item,
+			                              .exists = strcmp(owner->alias, owner->key) == 0,
+			                              .starts_hidden = owner->entry->is_generated };
 		site_list_add(run, &im->aliases, owner->import);
 	}
 }
@@ -120,7 +189,7 @@ static void plan_forwarding(struct entry_import *im, struct entry_address *owner
 {
 	const struct site_origin origin = owner->entry->origin;
 	struct site_item *item = site_forwarding_new(im->run, origin, user);
-	const struct site_item *first = map_get(im->by_user, bytes_of(user->id));
+	const struct site_item *first = map_get(im->run->forwarders, bytes_of(user->id));
 	struct forwarding f;
 
 	if (!site_targets_of_user(owner, user, &f))
@@ -130,7 +199,7 @@ static void plan_forwarding(struct entry_import *im, struct entry_address *owner
 	if (f.count > 0 && user->server[0] == '\0')
 		(void)map_put(im->without_mailbox, bytes_of(user->name), owner);
 	if (first == NULL) {
-		(void)map_put(im->by_user, bytes_of(user->id), item);
+		(void)map_put(im->run->forwarders, bytes_of(user->id), item);
 		site_list_add(im->run, &im->forwardings, item);
 	} else if (!bytes_equal(first->wanted, item->wanted)) {
 		site_report(im->run, SITE_FAILED, origin.place, owner->key,
@@ -173,14 +242,34 @@ static void report_missing_mailboxes(struct entry_import *im)
 		            "create` has created the mailbox");
 }
 
+/* Without a list of the old users, a user who only forwards looks like an alias. */
+static void report_possible_user(const struct entry_address *owner)
+{
+	const struct site_alias *alias = owner->import;
+
+	if (alias == NULL || alias->item->wanted.n == 0 || alias->item->outcome != SITE_ADDED)
+		return;
+	if (owner->run->old_users->n > 0 || owner->key[0] == '@' || owner->entry->is_generated)
+		return;
+	for (size_t i = 0; i < alias->count; i++) {
+		if (alias->targets[i].to.value != NULL && alias->targets[i].to.kind != TARGET_FORWARD)
+			return;
+	}
+	site_decide(owner->run, SITE_CHECK, owner->entry->origin.place, owner->key,
+	            "it only forwards, and is an alias because Roost has no such user; if it had a mailbox, delete the "
+	            "alias, create the user and import again");
+}
+
 bool site_import_addresses(struct site_import *run, struct fault *why)
 {
-	struct entry_import im = { .run = run, .by_user = site_map_new(run), .without_mailbox = site_map_new(run) };
+	struct entry_import im = { .run = run, .without_mailbox = site_map_new(run) };
 	bool is_safe;
 
 	collect_owners(&im);
 	if (!look_up_entries(&im, why))
 		return false;
+	for (size_t i = 0, count = im.owners.count; i < count; i++)
+		shorten_forwarding(&im, im.owners.at[i]);
 	for (size_t i = 0; i < im.owners.count; i++) {
 		if (user_of_entry(im.owners.at[i]) == NULL)
 			plan_alias(&im, im.owners.at[i]);
@@ -191,9 +280,13 @@ bool site_import_addresses(struct site_import *run, struct fault *why)
 	if (!site_items_find_removed(run, &site_forwarding_kind, &im.removed, why) ||
 	    !site_items_check_removed(run, &im.removed, &is_safe, why))
 		return false;
+	run->is_incomplete = !is_safe;
 	if (!is_safe)
 		return true;
 	report_missing_mailboxes(&im);
-	return site_aliases_store(run, &im.aliases, why) && site_items_store(run, &im.forwardings, why) &&
-	       site_items_remove(run, &im.removed, why);
+	if (!site_aliases_store(run, &im.aliases, why) || !site_items_store(run, &im.forwardings, why))
+		return false;
+	for (size_t i = 0; i < im.owners.count; i++)
+		report_possible_user(im.owners.at[i]);
+	return site_items_remove(run, &im.removed, why);
 }

@@ -1,8 +1,8 @@
-/* site_files.c - reads the virtual files and the lists of domains of `roost import-site`. */
+/* site_files.c - reads the virtual files and the lists of domains and users of `roost import-site`. */
 #include <stdlib.h>
 #include <string.h>
 
-#include "address.h"
+#include "alias_edit.h"
 #include "file.h"
 #include "site_import.h"
 #include "words.h"
@@ -10,7 +10,7 @@
 /* The values that people write after a domain. */
 #define DECLARING_WORDS "anything domain ok virtual virtualdomain whatever ignore ignored dummy placeholder yes x - 1"
 
-static bool open_site_file(struct site_import *run, const char *path, struct typed_text *text, struct fault *why)
+bool site_open_file(struct site_import *run, const char *path, struct typed_text *text, struct fault *why)
 {
 	struct buffer buffer = { 0 };
 	const bool is_read = file_read_all(path, SITE_MAX_FILE, &buffer, NULL, why);
@@ -46,7 +46,7 @@ bool site_read_virtual(struct site_import *run, const char *path, struct fault *
 	source->id = site_hash(run->arena, bytes_of(real));
 	free(real);
 	site_list_add(run, &run->sources, source);
-	if (!open_site_file(run, path, &text, why))
+	if (!site_open_file(run, path, &text, why))
 		return false;
 	source->label = path;
 	source->ends_in_line = !bytes_ends(text.rest, BYTES_LIT("\n")) && !bytes_ends(text.rest, BYTES_LIT("\r"));
@@ -60,6 +60,7 @@ bool site_read_virtual(struct site_import *run, const char *path, struct fault *
 				entry->origin.place);
 		entry->origin.source = source;
 		entry->targets = parsed.targets;
+		entry->is_of_aliases = parsed.has_colon && strchr(parsed.name, '@') == NULL;
 		site_list_add(run, &run->entries, entry);
 	}
 	return true;
@@ -71,7 +72,7 @@ bool site_read_domains(struct site_import *run, const char *path, struct fault *
 	struct typed_text text;
 	struct bytes line;
 
-	if (!open_site_file(run, path, &text, why))
+	if (!site_open_file(run, path, &text, why))
 		return false;
 	while (typed_text_entry(&text, &line)) {
 		struct virtual_words words = { 0 };
@@ -81,6 +82,27 @@ bool site_read_domains(struct site_import *run, const char *path, struct fault *
 			if (i == 0 || strchr(words.at[i], '.') != NULL)
 				site_list_add(run, &run->domains, new_file_entry(run, path, text.line, words.at[i]));
 		}
+	}
+	return true;
+}
+
+/* The name is the first word of a table, or the first field of a passwd-file. */
+bool site_read_users(struct site_import *run, const char *path, struct fault *why)
+{
+	struct typed_text text;
+	struct bytes line, word;
+
+	if (!site_open_file(run, path, &text, why))
+		return false;
+	while (typed_text_entry(&text, &line)) {
+		if (!typed_next_word(&line, &word) || word.p[0] == '@')
+			continue;
+		word = bytes_cut(&word, ':');
+		if (!alias_check_name(word, NULL)) {
+			(void)fault_set(why, FAULT_CLIENT, "the line does not begin with the name of a user");
+			return typed_text_fault(&text, why);
+		}
+		(void)map_put(run->old_users, address_key(run->config, word, run->arena), run);
 	}
 	return true;
 }

@@ -2,6 +2,7 @@
  * so a concurrent change in Roost stays too. A dry run decides each update, and then abandons it. */
 #include "site_item.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "import_record.h"
@@ -135,6 +136,16 @@ static void write_mark(struct site_item *item, struct registry_txn *t)
 	registry_set_text(mark, "source", bytes_of(source_id(item)));
 }
 
+static void note_planned_record(const struct site_item *item, struct registry_txn *t)
+{
+	struct site_import *run = item->run;
+	char *text = json_dumps(registry_peek(t, item->kind->records, bytes_of(item->name)), JSON_COMPACT);
+
+	(void)map_put(run->planned, bytes_of(arena_printf(run->arena, "%s%s", item->kind->records, item->name)),
+	              arena_str(run->arena, bytes_of(text)));
+	free(text);
+}
+
 static bool write_item(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct site_item *item = arg;
@@ -146,6 +157,8 @@ static bool write_item(void *arg, struct registry_txn *t, struct fault *why)
 		refuse_item(item, why);
 	else if (item->needs_write)
 		write_mark(item, t);
+	if (item->run->is_dry_run && item->name != NULL && item->outcome != SITE_FAILED && item->kind->decides_delivery)
+		note_planned_record(item, t);
 	item->is_stopped = !registry_has_failed(t, NULL) && (item->outcome == SITE_FAILED || item->run->is_dry_run);
 	if (item->is_stopped)
 		return fault_set(why, FAULT_CLIENT, "the update was abandoned");

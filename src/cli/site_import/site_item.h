@@ -12,10 +12,11 @@
 struct site_item;
 
 struct site_kind {
-	const char *noun;    /* in the report */
-	const char *tag;     /* in the names of marks; it must never change */
-	const char *records; /* the registry's kind, which has the item's name as its key */
-	bool is_of_account;  /* that name is an account's id */
+	const char *noun;      /* in the report */
+	const char *tag;       /* in the names of marks; it must never change */
+	const char *records;   /* the registry's kind, which has the item's name as its key */
+	bool is_of_account;    /* that name is an account's id */
+	bool decides_delivery; /* the proof reads its records */
 
 	/* Optional. It is called in each update before anything is read. ENDS_BATCH: no other update follows it. */
 	void (*begin)(struct registry_txn *t, bool ends_batch);

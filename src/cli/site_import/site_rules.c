@@ -89,6 +89,7 @@ static bool store_site_forwarding(const struct site_item *item, struct registry_
 
 const struct site_kind site_forwarding_kind = { .noun = "forwarding of",
 	                                        .tag = "forwarding",
+	                                        .decides_delivery = true,
 	                                        .records = RULES_RECORDS,
 	                                        .is_of_account = true,
 	                                        .describe = describe_site_forwarding,

@@ -120,6 +120,8 @@ static bool run_site_query(struct site_import *run, const struct site_database *
 		return false;
 	if (result.row_count == 0 && q->needs_rows)
 		return fault_set(why, FAULT_CLIENT, "the query returns no rows");
+	if (result.row_count == 0 && q->add_row == add_user_row)
+		site_decide(run, SITE_CHECK, "", q->option, "the query returns no rows");
 	if (result.row_count > 0 && result.column_count != q->columns)
 		return fault_set(why, FAULT_CLIENT, "the number of columns must be %zu", q->columns);
 	origin.source = add_sql_source(run, db, q);

@@ -3,7 +3,9 @@
 
 #include <string.h>
 
+#include "address_forms.h"
 #include "alias_edit.h"
+#include "postfix_settings.h"
 #include "sieve.h"
 
 static void report_target(const struct entry_address *owner, enum site_outcome outcome, const char *word,
@@ -12,22 +14,31 @@ static void report_target(const struct entry_address *owner, enum site_outcome o
 	site_report(owner->run, outcome, owner->entry->origin.place, owner->key, "the target %s %s", word, text);
 }
 
-/* PostfixAdmin sends a copy to USER#DOMAIN@autoreply.DOMAIN, where its program replies. */
-static bool is_vacation_target(const struct entry_address *owner, const char *word)
+const char *site_target_at_roost(struct site_import *run, const char *word)
 {
-	const struct bytes key = bytes_of(owner->key), local = bytes_sub(key, 0, bytes_find(key, '@'));
+	const char *at = strrchr(word, '@');
+	struct local_domain *host;
 
-	return bytes_starts_nocase(bytes_of(word), local) && word[local.n] == '#' && strchr(word, '@') != NULL;
+	if (at == word || (at == NULL && !run->postfix->has_origin))
+		return word;
+	host = postfix_local_domain(run, bytes_of(at != NULL ? at + 1 : run->postfix->origin));
+	if (host != NULL)
+		host->is_used = true;
+	if (host == NULL || host->is_clusters)
+		return at != NULL ? word : arena_printf(run->arena, "%s@%s", word, run->postfix->origin);
+	return at != NULL ? arena_str(run->arena, bytes_make(word, (size_t)(at - word))) : word;
 }
 
-/* Returns the target as an address, or as "@DOMAIN" for a catch-all. NULL: it is left out. */
+/* Returns the target as an address, as "@DOMAIN" for a catch-all, or as ALIAS_DISCARD. NULL: it is left out. */
 static const char *prepare_target(struct entry_address *owner, const char *word)
 {
 	struct site_import *run = owner->run;
 	const char *at = strchr(owner->key, '@');
 	struct fault problem;
 
-	if (word[0] == '|' || word[0] == '/' || bytes_starts_nocase(bytes_of(word), BYTES_LIT(":include:"))) {
+	if (strcmp(word, ALIAS_DISCARD) == 0)
+		return word;
+	if (virtual_is_command_or_file(word)) {
 		report_target(owner, SITE_FAILED, word, "is a command or a file, but Roost delivers only to addresses");
 		return NULL;
 	}
@@ -41,9 +52,27 @@ static const char *prepare_target(struct entry_address *owner, const char *word)
 	                                                          ? word
 	                                                          : arena_printf(run->arena, "%s@localhost", word)),
 	                                         &problem))
-		return word;
+		return site_target_at_roost(run, word);
 	report_target(owner, SITE_FAILED, word, arena_printf(run->arena, "is invalid: %s", problem.what));
 	return NULL;
+}
+
+/* The forms that WORD would have with the usual second delimiter. */
+static struct subaddress_forms possible_target_forms(struct site_import *run, const char *word)
+{
+	return subaddress_forms(bytes_of(word), BYTES_LIT("+-"), run->arena);
+}
+
+/* Append the struct entry_address of each form that the target WORD has or could have. */
+static void find_possible_addresses(struct site_import *run, const char *word, struct site_list *to)
+{
+	const struct subaddress_forms all[] = { address_forms(run->config, bytes_of(word), run->arena),
+		                                possible_target_forms(run, word) };
+
+	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
+		for (size_t k = 0; k < all[i].count; k++)
+			site_list_add(run, to, entry_address_of(run, arena_str(run->arena, all[i].at[k])));
+	}
 }
 
 void site_targets_prepare(struct entry_address *owner)
@@ -57,7 +86,7 @@ void site_targets_prepare(struct entry_address *owner)
 	for (size_t i = 0; i < words.count; i++) {
 		const char *word = words.at[i];
 
-		if (is_vacation_target(owner, word)) {
+		if (virtual_is_vacation_target(owner->key, word)) {
 			if (!e->origin.source->is_sql)
 				report_target(owner, SITE_NOTE, word,
 				              "sends an out-of-office reply; use --sql or `roost user vacation`");
@@ -65,6 +94,7 @@ void site_targets_prepare(struct entry_address *owner)
 			e->has_lost_target = true;
 		} else {
 			virtual_words_add(&e->targets, owner->run->arena, bytes_of(word));
+			find_possible_addresses(owner->run, word, &(struct site_list){ 0 });
 			e->has_itself |= entry_address_of(owner->run, word) == owner && word[0] != '@';
 		}
 	}
@@ -87,8 +117,12 @@ static struct entry_address *in_real_domain(struct entry_address *a)
 
 void site_targets_follow_domains(struct entry_address *owner)
 {
+	struct site_list forms = { 0 };
+
 	for (size_t i = 0; i < owner->entry->targets.count; i++)
-		(void)in_real_domain(entry_address_of(owner->run, owner->entry->targets.at[i]));
+		find_possible_addresses(owner->run, owner->entry->targets.at[i], &forms);
+	for (size_t i = 0; i < forms.count; i++)
+		(void)in_real_domain(forms.at[i]);
 }
 
 static bool is_local_target(const struct entry_address *owner, const struct entry_address *a)
@@ -128,25 +162,61 @@ static bool find_local_target(struct entry_address *a, struct site_target *targe
 	return true;
 }
 
+/* Returns the first of FORMS that is a user or an alias. Empty: there is none. */
+static struct bytes find_target_form(struct site_import *run, const struct subaddress_forms *forms,
+                                     struct site_target *target, struct map *without_mailbox)
+{
+	for (size_t i = 0; i < forms->count; i++) {
+		struct entry_address *a = entry_address_of(run, arena_str(run->arena, forms->at[i]));
+		struct entry_address *real = in_real_domain(a);
+
+		if (find_local_target(a, target, without_mailbox))
+			return forms->at[i];
+		if (real != NULL && find_local_target(real, target, without_mailbox))
+			return forms->at[i];
+	}
+	return BYTES_NONE;
+}
+
+static const char *advice_for_unknown_target(const struct entry_address *owner, const char *word)
+{
+	const struct subaddress_forms forms = possible_target_forms(owner->run, word);
+	struct site_target ignored = { 0 };
+
+	if (find_target_form(owner->run, &forms, &ignored, site_map_new(owner->run)).n > 0)
+		return "is no user or alias; if \"-\" begins its detail, add that to recipient_delimiter";
+	if (strchr(owner->entry->name, '@') == NULL && strchr(owner->entry->name, '.') != NULL)
+		return "is no user or alias; if this line declares a domain, list that in --domains";
+	return "is no user or alias; " SITE_USER_HINT;
+}
+
+static void translate_local_target(struct entry_address *owner, struct site_target *target, struct map *without_mailbox)
+{
+	struct site_import *run = owner->run;
+	const struct subaddress_forms forms = address_forms(run->config, bytes_of(target->word), run->arena);
+	const struct bytes form = find_target_form(run, &forms, target, without_mailbox);
+
+	if (form.n == 0)
+		report_target(owner, SITE_FAILED, target->word, advice_for_unknown_target(owner, target->word));
+	else if (address_split(form).detail.n > 0)
+		report_target(owner, SITE_NOTE, target->word, "loses its detail, because that of each message is kept");
+}
+
 static void translate_target(struct entry_address *owner, struct site_target *target, struct map *without_mailbox)
 {
-	struct entry_address *a = entry_address_of(owner->run, target->word), *real = in_real_domain(a);
+	struct entry_address *a = entry_address_of(owner->run, target->word);
 
-	if (a->key[0] == '@' && a->is_in_site) {
+	if (strcmp(target->word, ALIAS_DISCARD) == 0) {
+		target->to = (struct address_target){ TARGET_DISCARD, ALIAS_DISCARD, "" };
+	} else if (a->key[0] == '@' && a->is_in_site) {
 		target->to = (struct address_target){ TARGET_DOMAIN, a->domain, "" };
 		target->after = a->import;
 	} else if (a->key[0] == '@') {
 		report_target(owner, SITE_FAILED, target->word, "is not one of the cluster's domains");
 	} else if (!is_local_target(owner, a)) {
 		target->to = (struct address_target){ TARGET_FORWARD, target->word, "" };
-	} else if (!find_local_target(a, target, without_mailbox) &&
-	           (real == NULL || !find_local_target(real, target, without_mailbox))) {
-		report_target(owner, SITE_FAILED, target->word,
-		              strchr(owner->entry->name, '@') == NULL && strchr(owner->entry->name, '.') != NULL
-		                      ? "is no user or alias; if this line declares a domain, list that in --domains"
-		                      : "is no user or alias; " SITE_USER_HINT);
-	} else if (address_split(bytes_of(target->word)).detail.n > 0) {
-		report_target(owner, SITE_NOTE, target->word, "loses its detail, because that of each message is kept");
+	} else {
+		translate_local_target(owner, target, without_mailbox);
 	}
 }
 
@@ -190,6 +260,13 @@ bool site_targets_of_user(struct entry_address *owner, const struct site_user *u
 		struct entry_address *a = entry_address_of(owner->run, e->targets.at[i]);
 		const char *domain = a->domain[0] != '\0' ? a->domain : owner->domain, *word = e->targets.at[i];
 
+		if (strcmp(word, ALIAS_DISCARD) == 0) {
+			if (e->targets.count == 1)
+				report_target(
+					owner, SITE_FAILED, word,
+					"is only for aliases, so this user keeps the mail; a Sieve script can discard it");
+			continue;
+		}
 		if (strchr(word, '@') == NULL)
 			word = arena_printf(owner->run->arena, "%s@%s", word, domain);
 		if (is_own_target(owner, a, user)) {

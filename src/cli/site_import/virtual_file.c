@@ -70,8 +70,7 @@ void virtual_file_split(struct bytes list, struct arena *a, struct virtual_words
 	}
 }
 
-/* Comments and empty lines do not end an entry. */
-static bool next_continuation(struct typed_text *text, struct bytes *line_r)
+bool virtual_file_continuation(struct typed_text *text, struct bytes *line_r)
 {
 	struct typed_text ahead = *text;
 
@@ -90,9 +89,22 @@ bool virtual_file_next(struct typed_text *text, struct arena *a, struct virtual_
 	*entry_r = (struct virtual_entry){ .line = text->line, .is_indented = typed_blank(line) > 0 };
 	line = typed_before_remark(line);
 	name = cut_virtual_word(&line);
-	entry_r->name = arena_str(a, bytes_sub(name, 0, name.n - bytes_ends(name, BYTES_LIT(":"))));
+	entry_r->has_colon = bytes_ends(name, BYTES_LIT(":"));
+	entry_r->name = arena_str(a, bytes_sub(name, 0, name.n - entry_r->has_colon));
 	virtual_file_split(line, a, &entry_r->targets);
-	while (next_continuation(text, &line))
+	while (virtual_file_continuation(text, &line))
 		virtual_file_split(typed_before_remark(line), a, &entry_r->targets);
 	return true;
+}
+
+bool virtual_is_command_or_file(const char *target)
+{
+	return target[0] == '|' || target[0] == '/' || bytes_starts_nocase(bytes_of(target), BYTES_LIT(":include:"));
+}
+
+bool virtual_is_vacation_target(const char *name, const char *target)
+{
+	const struct bytes local = bytes_make(name, strcspn(name, "@"));
+
+	return bytes_starts_nocase(bytes_of(target), local) && target[local.n] == '#' && strchr(target, '@') != NULL;
 }

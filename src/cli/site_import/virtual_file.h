@@ -14,6 +14,7 @@ struct virtual_words {
 struct virtual_entry {
 	unsigned line;    /* the first one */
 	bool is_indented; /* it continues a line that does not exist, so Postfix ignores it */
+	bool has_colon;   /* after its name, as in aliases(5) */
 	const char *name;
 	struct virtual_words targets;
 };
@@ -24,5 +25,11 @@ void virtual_words_add(struct virtual_words *words, struct arena *a, struct byte
 void virtual_file_split(struct bytes list, struct arena *a, struct virtual_words *to);
 /* Read the next entry with its continuation lines into A. False at the end of TEXT. */
 bool virtual_file_next(struct typed_text *text, struct arena *a, struct virtual_entry *entry_r);
+/* Read the next line if it continues an entry or a setting. Comments and empty lines do not end one. */
+bool virtual_file_continuation(struct typed_text *text, struct bytes *line_r);
+
+bool virtual_is_command_or_file(const char *target);
+/* PostfixAdmin sends a copy of the mail for NAME to USER#DOMAIN@autoreply.DOMAIN, where its program replies. */
+bool virtual_is_vacation_target(const char *name, const char *target);
 
 #endif

@@ -47,8 +47,17 @@ class OldSite:
         self.file.write_bytes(self.expand(text).encode())
         return self.report("--virtual", self.file, *words, status=status)
 
-    def report(self, *words, status=0):
-        items = self.m.json("import-site", *words, status=status)["items"]
+    def decisions(self, text, *words, status=0):
+        """The same for the end of the report."""
+        self.file.write_text(self.expand(text))
+        return self.report("--virtual", self.file, *words, status=status, part="decisions")
+
+    def write(self, name, text):
+        (self.folder / name).write_text(self.expand(text))
+        return self.folder / name
+
+    def report(self, *words, status=0, part="items"):
+        items = self.m.json("import-site", *words, status=status)[part]
         lines = (" ".join(filter(None, item.values())) for item in items)
         return sorted(line.replace(f"{self.file}:", "").replace(f"{self.folder}/", "").replace(self.domain, "%") for line in lines)
 
@@ -126,6 +135,72 @@ def test_problems_are_named_and_the_rest_continues(old):
     assert old.forwarding("ann") == (["x@far.example"], True)
     old.roost("user create ann@% --no-password")
     assert old.receivers("a@%", "ann") == ["ann"]
+
+
+def test_differences_are_named_before_and_after(old):
+    old.roost("domain create %")
+    old.users("ann", "bob", "cy", "dan")
+    usual = "alt.% anything\n@alt.% @%\nteam@% ann@%, bob@alt.%, x@far.example\nann@% ann@%, bob@%\nbob@% ann@%, bob@%\n"
+    assert old.decisions(usual, "--dry-run") == old.decisions(usual) == []
+
+    text = usual + "@% ann@%\ndan@% dan@%, x@far.example\nall@% team@%, dan@%\n"
+    planned = old.decisions(text, "--dry-run")
+    assert old.decisions(text) == planned
+    assert_lines(planned, "differs cy@% in Postfix: ann@%, bob@%; in Roost: cy@%", "differs 2 cy@alt.%", "differs 2 all@alt.%",
+                 "differs 8 all@% in Postfix: ann@%, bob@%, dan@%, x@far.example; in Roost: ann@%, bob@%, dan@%, x@far.example (2 copies)")
+    assert old.receivers("cy@%", "ann", "cy") == ["cy"]
+
+    old.roost("alias remove team@% ann@%")
+    lines = old.m.roost("import-site", "--virtual", old.write("virtual", usual + "typo@% nobody@%\n"), status=1).stdout.splitlines()
+    assert lines[-5:-1] == ["Mail is forwarded to these outside domains:", "    far.example", "", "These need a decision:"] and lines[-1].startswith("FAILED")
+
+
+def test_the_old_hosts_names_mean_its_users(m, old):
+    m.create_account("fred")
+    text = "% anything\na@% fred@localhost\nb@% Fred@old.%\n"
+    assert_lines(old.decisions(text, "--dry-run"), "check 3 b@% it only forwards", "check 3 old.% mail is forwarded there")
+    assert old.decisions(text, "--dry-run", "--local-domain", old.expand("old.%"), "--local-domain", "x.example") == ["check --local-domain no target is in x.example"]
+    settings = old.write("main.cf", "myhostname = old.%\nmyorigin = /etc/mailname\nmydestination = localhost,\n ${myhostname}\nrecipient_delimiter = +\n")
+    assert old.decisions(text, "--postconf", settings) == []
+    wait_for_copies(m)
+    assert [m.copies(m.send(old.expand(address))[0], "user/fred") for address in ("a@%", "b@%")] == [1, 1]
+
+
+def test_settings_that_roost_lacks_are_named(m, old):
+    old.roost("domain create %")
+    old.users("anna")
+    assert 'if "-" begins its detail' in old.run("shop@% anna-shop@%\n", status=1)[0]
+    settings = old.write("main.cf", "myhostname = old.%\nrecipient_delimiter = +-\nluser_relay = anna\nvirtual_alias_maps = hash:/a, regexp:/b\na = $a$a\nmyorigin = $a\nmydestination = $myhostname, lost.example\n")
+    assert_lines(old.run("anna@% anna@%\n", "--postconf", settings, status=1), "failed main.cf recipient_delimiter addresses such as anna-shop@ are unknown until")
+    assert_lines(old.decisions("anna@% anna@%\n", "--postconf", settings, status=1), "check main.cf luser_relay", "check main.cf virtual_alias_maps it has 2 tables",
+                 "differs main.cf mydestination Postfix has received mail for lost.example")
+    for text, problem in ("anna@% anna@%\n", "main.cf: line 1: this is no setting"), ("biff = no\n", "lacks myhostname"):
+        assert problem in m.roost("import-site", "--virtual", old.file, "--postconf", old.write("main.cf", text), status=1).stderr
+
+
+def test_a_listed_user_becomes_no_alias(old):
+    old.roost("domain create %")
+    old.users("ann")
+    users = old.write("passwd", "ann@%:{PLAIN}secret::\nbob@%:{PLAIN}secret::\ncy@% cy/\n")
+    text = "bob@% ann@%\npress@% x@far.example\n"
+    assert_lines(old.run(text, "--users", users, status=1), "failed 1 bob@% Roost does not have this user", "added 2")
+    assert_lines(old.decisions(text, "--users", users, status=1), "differs 1 bob@% in Postfix: ann@%; in Roost: refused", "differs cy@% in Postfix: cy@%; in Roost: refused")
+
+
+def test_an_alias_discards(m, old):
+    old.roost("domain create %")
+    old.users("ann")
+    assert old.decisions("noreply@% /dev/null\nboth@% noreply@%, ann@%\nann@% ann@%\n@% ann@%\n") == []
+    assert old.receivers("noreply+x@%", "ann") == [] and old.receivers("both@%", "ann") == ["ann"]
+    assert m.ask("recipients", old.expand("noreply@%")).startswith("OK") and m.ask("senders", old.expand("noreply@%")) == "NOTFOUND"
+    message, replies = m.send(*map(old.expand, ("noreply@%", "ann@%", "noreply@%")))
+    assert [code for code, _ in replies] == [250] * 3 and m.copies(message, old.expand("user/ann@%")) == 1
+    assert [(row["kind"], row["target"]) for row in m.json("alias", "show", old.expand("noreply@%"))["aliases"]] == [("discard", "/dev/null")]
+
+    old.roost("alias add spam@% /dev/null")
+    assert old.receivers("spam@%", "ann") == []
+    old.roost("alias remove spam@% /dev/null")
+    assert old.receivers("spam@%", "ann") == ["ann"]
 
 
 def test_later_runs_follow_the_source_and_keep_changes(m, old):
@@ -214,6 +289,12 @@ def test_many_aliases_and_many_targets(m, old):
     old.roost("domain set % --max-aliases 205")
     report = old.run(many + "".join(f"b{n}@% u0@%\n" for n in range(10)), status=1)
     assert [sum(line.startswith(word) and " alias " in line for line in report) for word in ("added", "failed", "removed")] == [4, 6, 1]
+
+
+def test_a_selector_that_matches_nothing(old):
+    old.key("%/mail.private")
+    old.roost("domain create %")
+    assert old.report("--dkim", old.folder / "keys", "--selector", "typo", "--dry-run", part="decisions") == ["check --selector no key has the selector typo"]
 
 
 def test_folders_of_keys(m, old):

@@ -4,6 +4,7 @@ import json
 import pathlib
 import runpy
 import subprocess
+from unittest.mock import ANY
 
 import pytest
 
@@ -124,7 +125,8 @@ def test_import_site(site):
     virtual.write_text("press office@far.example\n")
     assert result(site, "import-site", "--virtual", virtual, "--dry-run") == {
         "items": [{"outcome": "added", "place": f"{virtual}:1", "subject": "alias press", "detail": None}],
-        "added": 1, "changed": 0, "removed": 0, "unchanged": 0, "kept": 0, "failed": 0}
+        "added": 1, "changed": 0, "removed": 0, "unchanged": 0, "kept": 0, "failed": 0, "compared": 1, "outside_domains": [{"domain": "far.example"}],
+        "decisions": [{"outcome": "check", "place": f"{virtual}:1", "subject": "press", "detail": ANY}]}
 
 
 def test_logins(site):

@@ -224,6 +224,9 @@ void dir_awaited_done(struct directory *d, const struct dir_change *c)
 		s->is_awaited = s->is_unheard = s->is_lost = false;
 		log_event(LOG_INFO, "directory.server.told", LOG_STR("server", s->name));
 		dir_presence_told(d, s);
+	} else if (c->term.is_awaited) {
+		/* A term that was decided just before, like a Cyrus server's first, has cleared it here. */
+		s->is_awaited = true;
 	}
 	dir_awaited_changed(d);
 }

@@ -127,7 +127,7 @@ layer_uses = {
   'directory/records': ['base', 'names', 'mupdate', 'replica', 'net', 'auth', 'kv', 'grants', 'client', 'peer', 'registry', 'runner', 'accounts'],
   'directory/etcd': ['etcd', 'admin', 'login', 'role', 'directory/records'],
   'directory/conversion': ['directory/etcd'],
-  'directory/session': ['tokens', 'sources', 'directory/etcd'],
+  'directory/session': ['http', 'tokens', 'sources', 'directory/etcd'],
   'directory/accounts': ['directory/session'],
   'directory/jobs': ['directory/accounts'],
   'directory': ['directory/conversion', 'directory/jobs'],

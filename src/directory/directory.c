@@ -13,6 +13,7 @@
 #include "conversion_stage.h"
 #include "dir_accounts.h"
 #include "dir_commands.h"
+#include "dir_cyrus.h"
 #include "dir_etcd.h"
 #include "dir_etcd_member.h"
 #include "dir_etcd_registry.h"
@@ -55,6 +56,12 @@ static const char *role_of(void *arg, const char *member)
 	buffer_fini(&key);
 	/* Cut off from the store it may have been made another's. */
 	return role != NULL && !atomic_load(&d->is_in_reach) ? "unknown" : role;
+}
+
+static int receive_pair_report(void *arg, const char *server, const char *peer, struct bytes query,
+                               struct buffer *answer)
+{
+	return dir_cyrus_report(arg, server, peer, query, answer);
 }
 
 static void list_conditions(void *arg, struct readiness *r)
@@ -109,6 +116,7 @@ static void status_json(void *arg, struct buffer *to)
 	if (!d->is_follower)
 		dir_accounts_missing_json(to);
 	role_facts_json(d->role, to);
+	dir_cyrus_json(d, to);
 	(void)pthread_mutex_lock(&d->told.lock);
 	json_sep(to);
 	buffer_add(to, buffer_bytes(&d->told.status));
@@ -283,6 +291,7 @@ static bool begin(void *arg, struct fault *why)
 		dir_first_begin(d);
 		dir_accounts_start(d);
 		dir_frontends_load(d);
+		dir_cyrus_start(d);
 	}
 	if (!d->is_follower && d->etcd == NULL) {
 		dir_awaited_begin(d);
@@ -320,6 +329,7 @@ static void stop(void *arg)
 	timer_free(&d->patience);
 	timer_free(&d->status_timer);
 	dir_indexer_stop(&d->indexer);
+	dir_cyrus_stop(d);
 	dir_hold_stop(d);
 	dir_sessions_end(d, "shutting down");
 }
@@ -347,6 +357,7 @@ static bool close_store(void *arg, struct fault *why)
 	kv_close(&d->kv);
 	file_close(&d->owner_lock);
 	dir_accounts_free(d);
+	dir_cyrus_free(d);
 	dir_jobs_fini(d);
 	node_table_fini(&d->nodes);
 	map_fini(&d->sessions);
@@ -371,7 +382,11 @@ static const struct role_class directory_class = {
 	.needed_keys = "configdirectory mupdate_listen users_file",
 	.fixed_keys = "mupdate_server mupdate_port", /* whom it follows, if anybody */
 	.services = services,
-	.admin = { .role = role, .role_of = role_of, .status_json = status_json, .metrics = metrics },
+	.admin = { .role = role,
+	           .role_of = role_of,
+	           .pair_report = receive_pair_report,
+	           .status_json = status_json,
+	           .metrics = metrics },
 	.conditions = list_conditions,
 	.checks = directory_checks,
 	.check_host = dir_etcd_member_check_host,

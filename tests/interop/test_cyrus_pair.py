@@ -12,7 +12,7 @@ from roost import http, wait_for
 USERS = ["u1", "u2", "u3", "u4", "u5"]
 PAIRING = blocks_of("keep-cyrus.md", "Pair the backends", 8)[0].replace("192.0.2.31", MEMBER_ADDRESSES["backenda1"]).replace(
     "192.0.2.32", MEMBER_ADDRESSES["backenda2"])
-PROMOTION = blocks_of("keep-cyrus.md", "Fail over", 8)[0].split(" -C ")[0].split()[1:]
+PROMOTION = ["promote", "backenda", "backenda2"]
 pytestmark = pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")
 
 

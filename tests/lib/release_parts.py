@@ -127,6 +127,7 @@ def site_parts():
         rules=site_files("rule_hosts"),
         new_secrets=site_files("new_secrets"),
         drill=site_files("drill"),
+        cyrus_failover=site_files("cyrus_failover"),
         service_address=site_files("service_address"),
         refusing_host=site_files("refusing_host"),
         reboots=site_files("reboots"),

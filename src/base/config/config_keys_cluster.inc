@@ -37,6 +37,8 @@
 	  "A server without a record starts only when all its members have joined, and an empty directory waits for all servers. With no, a reinstalled host can start a second cluster" },
 	{ "members-", "M", CONFIG_WORDS, NULL, 0, 0, NULL, KEY_RESTART | KEY_NAME_LIST,
 	  "Members of SERVER that do not join (Cyrus), each MEMBER=AUTHNAME, MEMBER=ADDRESS or MEMBER=AUTHNAME@ADDRESS; the first one starts as master" },
+	{ "cyrus_check_port", "M", CONFIG_NUMBER, "143", 0, 65535, NULL, KEY_RELOAD,
+	  "The IMAP port at which [Cyrus backends are checked](cyrus.md#health-checks); 0 turns the checks and automatic failovers off" },
 	{ "directory_store", "M", CONFIG_CHOICE, "lmdb", 0, 0, "lmdb etcd", KEY_RESTART | KEY_OF_DAEMON,
 	  "Where the records are kept: in LMDB below configdirectory, or in an etcd that several mupdate servers share" },
 	{ "directory_conversion", "M", CONFIG_CHOICE, "none", 0, 0, "none source target", KEY_RESTART | KEY_OF_DAEMON,

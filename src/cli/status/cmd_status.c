@@ -22,6 +22,8 @@
 /* Without the mupdate server its last word on D is out of date. */
 static bool is_shown_up(const struct health *h, const struct health_daemon *d)
 {
+	if (d->cyrus_life != HEALTH_UNKNOWN)
+		return d->cyrus_life == HEALTH_UP;
 	return h->mupdate->is_joined ? d->is_joined : d->life != HEALTH_DOWN;
 }
 
@@ -40,6 +42,15 @@ static json_t *with_details(json_t *to, const struct health_daemon *d)
 	return to;
 }
 
+static const char *cyrus_state(const struct health_daemon *m, bool is_in_sync)
+{
+	if (m->cyrus_life != HEALTH_UP)
+		return m->cyrus_life == HEALTH_DOWN ? "down" : "unknown";
+	if (!m->is_sync_known)
+		return "up";
+	return is_in_sync ? "in-sync" : "behind";
+}
+
 static json_t *members_json(const struct health *h, const struct health_server *s)
 {
 	json_t *members = json_array(), *one;
@@ -55,6 +66,8 @@ static json_t *members_json(const struct health *h, const struct health_server *
 			role = !m->is_cyrus ? "unknown" : is_master ? "master" : "replica";
 		one = json_pack("{s:s, s:s, s:b, s:b, s:b, s:b}", "name", m->name, "role", role, "joins", !m->is_cyrus,
 		                "up", is_shown_up(h, m), "named_master", is_master, "in_sync", is_in_sync);
+		if (m->is_cyrus)
+			(void)json_object_set_new(one, "state", json_string(cyrus_state(m, is_in_sync)));
 		(void)json_array_append_new(members, with_details(one, m));
 	}
 	return members;
@@ -220,11 +233,10 @@ static json_t *member_lag(const json_t *members, const char *name)
 	return json_null();
 }
 
-/* Of one that does not join nobody knows. */
 static const char *state_text(const json_t *m)
 {
 	if (!json_get_flag(m, "joins"))
-		return "-";
+		return json_get_text(m, "state");
 	return !json_get_flag(m, "up") ? "down" : json_get_flag(m, "in_sync") ? "in-sync" : "behind";
 }
 
@@ -234,8 +246,7 @@ static void add_lags_and_states(json_t *members)
 		json_t *m = json_array_get(members, i);
 
 		(void)json_object_set_new(m, "lag", member_lag(members, json_get_text(m, "name")));
-		(void)json_object_set_new(m, "state",
-		                          json_string(json_get_flag(m, "joins") ? state_text(m) : "unknown"));
+		(void)json_object_set_new(m, "state", json_string(state_text(m)));
 		(void)json_object_set_new(m, "mailboxes", json_integer(member_sum(m, NULL, "mailboxes")));
 	}
 }

@@ -205,3 +205,40 @@ bool dir_members_find(const struct config *c, struct bytes account, const char *
 	}
 	return best > 0;
 }
+
+char *dir_members_host(struct bytes row, struct bytes member)
+{
+	char text[ADDRESS_TEXT_MAX];
+	struct member_word word;
+	struct bytes next;
+
+	while (words_next(&row, &next)) {
+		if (!read_word(next, &word) || !word.has_address || !bytes_equal(word.member, member))
+			continue;
+		if (IN6_IS_ADDR_V4MAPPED(&word.address))
+			return must_strdup(inet_ntop(AF_INET, &word.address.s6_addr[12], text, sizeof(text)));
+		return must_printf("[%s]", inet_ntop(AF_INET6, &word.address, text, sizeof(text)));
+	}
+	return NULL;
+}
+
+struct bytes dir_members_at(const struct config *c, struct bytes server, const char *peer)
+{
+	const char *named, *value;
+	struct in6_addr from;
+
+	if (!read_address(net_address_host(bytes_of(peer)), &from))
+		return BYTES_NONE;
+	for (size_t i = 0; config_family(c, "members-", i, &named, &value); i++) {
+		struct bytes row = bytes_of(value), text;
+		struct member_word word;
+
+		if (!bytes_equal_nocase_str(server, named))
+			continue;
+		while (words_next(&row, &text)) {
+			if (read_word(text, &word) && word.has_address && IN6_ARE_ADDR_EQUAL(&word.address, &from))
+				return word.member;
+		}
+	}
+	return BYTES_NONE;
+}

@@ -21,5 +21,9 @@ bool dir_members_next(struct bytes *row, struct bytes *member_r);
  * the configuration. False: no row names it. */
 bool dir_members_find(const struct config *c, struct bytes account, const char *peer, const char **server_r,
                       struct bytes *member_r);
+/* MEMBER's first address in ROW, as "192.0.2.1" or "[2001:db8::1]", which the caller frees. NULL: it has none. */
+char *dir_members_host(struct bytes row, struct bytes member);
+/* The member of SERVER that has the address of PEER, lent by the configuration. Empty: none has. */
+struct bytes dir_members_at(const struct config *c, struct bytes server, const char *peer);
 
 #endif

@@ -35,6 +35,7 @@
 #define DIR_LEVEL_MOVES 4 /* and of moves */
 
 struct dir_accounts;
+struct dir_cyrus;
 struct dir_etcd;
 struct dir_indexer;
 struct etcd_surveyor;
@@ -111,6 +112,7 @@ struct directory {
 	atomic_uint_fast64_t user_jobs, records, moves, ignored, commands, logins, follower_count, session_count;
 	atomic_uint_fast64_t full_lists, resumptions; /* answers to XUPDATE */
 	struct dir_told told;
+	struct dir_cyrus *_Atomic cyrus; /* NULL at a follower, and before the start */
 };
 
 enum list_kind {

@@ -1,9 +1,11 @@
 layer_sources += files(
   'backend_records.c',
+  'cyrus_pair.c',
   'dir_awaited.c',
   'dir_claim.c',
   'dir_complaints.c',
   'dir_confirm.c',
+  'dir_cyrus.c',
   'dir_digests.c',
   'dir_first.c',
   'dir_frontends.c',
@@ -19,5 +21,6 @@ layer_sources += files(
   'dir_status.c',
   'dir_stream.c',
   'dir_terms.c',
+  'greeting_check.c',
   'open_job.c',
 )

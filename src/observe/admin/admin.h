@@ -32,6 +32,9 @@ struct admin_source {
 	/* The role of another: GET /role/MEMBER, MEMBER as it stands in the request. As role(), or "unknown"; NULL: it
 	 * knows no such one. NULL itself where nobody else's role is known. */
 	const char *(*role_of)(void *arg, const char *member);
+	/* GET /pair/SERVER?QUERY from PEER. It appends one line to ANSWER, and returns the status. NULL: the role has
+	 * no such path. */
+	int (*pair_report)(void *arg, const char *server, const char *peer, struct bytes query, struct buffer *answer);
 	/* Append one JSON object. */
 	void (*status_json)(void *arg, struct buffer *to);
 	/* Append Prometheus text lines. */

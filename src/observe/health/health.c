@@ -117,6 +117,7 @@ void health_judge(json_t *facts, struct health *h)
 		judge_site_hosts(h);
 		judge_mupdate(h);
 		judge_servers(h);
+		judge_cyrus(h);
 		judge_host_contents(h);
 		judge_archive(h);
 		judge_buckets(h);

@@ -93,8 +93,10 @@ struct health_daemon {
 	const char *silence;           /* why; "" otherwise */
 	bool is_unresolved;            /* the cause is a failed lookup of its name */
 	enum health_life life;
-	int64_t lost_s;  /* for how long the mupdate server has missed it, at least; 0: not known */
-	int64_t ahead_s; /* its clock, against most others */
+	enum health_life cyrus_life; /* by the mupdate server's checks; LIFE stays unknown for Cyrus */
+	bool is_sync_known;          /* of a Cyrus member: its pair sends reports */
+	int64_t lost_s;              /* for how long the mupdate server has missed it, at least; 0: not known */
+	int64_t ahead_s;             /* its clock, against most others */
 	enum health_severity severity;
 };
 
@@ -106,6 +108,7 @@ struct health_server {
 	struct health_daemon *serving; /* NULL: nobody, or Cyrus */
 	const char *successor;         /* of a hand-over that has just been granted; NULL: there is none */
 	bool is_listed, is_cyrus, is_awaited, is_forgotten;
+	bool is_cyrus_down;            /* its master fails the mupdate server's checks */
 	bool are_backups_out_of_reach; /* only some members keep them, and each of those is down or has none yet */
 	enum health_severity severity;
 };

@@ -152,6 +152,10 @@ static void learn_from(struct health *h, size_t number)
 		if (h->server_count < NAMES_MAX)
 			(void)server_named(h, health_say(h, "%s", name));
 	}
+	json_object_foreach (json_object_get(d.page, "cyrus"), name, value) {
+		if (h->server_count < NAMES_MAX)
+			(void)server_named(h, health_say(h, "%s", name));
+	}
 	if (d.role != HEALTH_MEMBER)
 		return;
 	json_object_foreach (json_object_get(d.page, "peers"), name, value) {
@@ -300,6 +304,8 @@ static void find_life(struct health *h, struct health_daemon *d)
 		d->life = HEALTH_UP;
 	else if (!d->is_cyrus && ((!d->is_joined && !d->is_expected) || d->silence[0] != '\0'))
 		d->life = HEALTH_DOWN;
+	if (d->is_cyrus)
+		health_read_cyrus_member(h, d);
 	if (d->page == NULL)
 		note_departure(h, d);
 	if (d->life == HEALTH_DOWN)

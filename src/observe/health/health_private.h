@@ -69,6 +69,9 @@ void judge_unsettled_hosts(struct health *h);
 void judge_host_contents(struct health *h);
 void judge_mupdate(struct health *h);
 void judge_servers(struct health *h);
+void judge_cyrus(struct health *h);
+/* Sets what the mupdate server's checks show of the Cyrus member D. */
+void health_read_cyrus_member(const struct health *h, struct health_daemon *d);
 void judge_slow_member(struct health *h, const struct health_server *s, struct health_daemon *m);
 /* Whether M follows its master, which keeps it out of the in-sync set because it is slow or flapping. */
 bool health_is_kept_out(const struct health_server *s, const struct health_daemon *m);

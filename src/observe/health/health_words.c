@@ -141,6 +141,8 @@ static const char *member_state(const struct health_server *s, const struct heal
 
 const char *health_state(const struct health_server *s, const struct health_daemon *d)
 {
+	if (d->cyrus_life == HEALTH_DOWN)
+		return "down";
 	if (d->is_cyrus && s != NULL)
 		return strcmp(s->master, d->name) == 0 ? "Cyrus master" : "Cyrus replica";
 	if (d->life != HEALTH_UP)

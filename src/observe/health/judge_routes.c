@@ -256,8 +256,10 @@ void judge_mupdate(struct health *h)
 /* A server without a master, or whose certificate is refused, has its problem already. */
 static bool should_be_reached(const struct health_server *s)
 {
-	return s->is_cyrus || (s->serving != NULL && !health_certificate(s->serving).locks_out &&
-	                       !s->serving->is_stopping && s->successor == NULL);
+	if (s->is_cyrus)
+		return !s->is_cyrus_down;
+	return s->serving != NULL && !health_certificate(s->serving).locks_out && !s->serving->is_stopping &&
+	       s->successor == NULL;
 }
 
 /* Then the fault is the frontend's. */

@@ -11,6 +11,7 @@ layer_sources += files(
   'judge_backups.c',
   'judge_buckets.c',
   'judge_crashes.c',
+  'judge_cyrus.c',
   'judge_files.c',
   'judge_host_certificates.c',
   'judge_host_contents.c',

@@ -55,6 +55,15 @@ static void send_own_role(const struct page_request *p)
 	send_role(p, p->source->role(&r));
 }
 
+static void answer_pair_report(struct page_request *p, const char *server)
+{
+	const struct http_request *r = http_request_of(p->exchange);
+	const int status = p->source->pair_report(p->source->arg, server, r->peer, r->query, &p->body);
+
+	buffer_add_u8(&p->body, '\n');
+	http_respond_buffer(p->exchange, (unsigned)status, HTTP_PLAIN_TEXT, &p->body);
+}
+
 static void send_readiness(struct page_request *p)
 {
 	struct readiness r = { 0 };
@@ -105,6 +114,8 @@ static void route_page(struct page_request *p)
 	} else if (strncmp(p->path, "/role/", 6) == 0 && s->role_of != NULL &&
 	           (role = s->role_of(s->arg, p->path + 6)) != NULL) {
 		send_role(p, role);
+	} else if (strncmp(p->path, "/pair/", 6) == 0 && s->pair_report != NULL) {
+		answer_pair_report(p, p->path + 6);
 	} else if (is_page(p, "/metrics")) {
 		s->metrics(s->arg, &p->body);
 		overview_metrics(p->port->overview, &p->body);

@@ -47,6 +47,11 @@ PROBLEM(member_behind, AS_WARNING, NO_EFFECT,
 	"A member is starting, catching up or receiving its old mail. A remote member's lag is not reported.",
 	.recovery_of = OUTAGE_DAEMON)
 
+PROBLEM(cyrus_member_silent, AS_WARNING, USERS_UNKNOWN,
+	"Cyrus member {} does not report", "Cyrus member {} reports again",
+	"A member of a [Cyrus pair that fails over automatically](cyrus.md#a-pair-of-cyrus-backends) does not report "
+	"that it acts in its role. Its keepalived has stopped, or `cyrus-member` fails.")
+
 PROBLEM(member_slow, AS_WARNING, NO_EFFECT,
 	"Member {} is slow", "Member {} is no longer slow",
 	"A member's disk, process or network is [much slower than its "

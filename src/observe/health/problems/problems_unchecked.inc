@@ -13,6 +13,11 @@ PROBLEM(mail_path_unproved, AS_NOTICE, MAIL_DELAYED,
 	"The mail path of {} is being checked", "The mail path of {} has been checked",
 	"A frontend's first probes are under way, or a failure is not confirmed yet.")
 
+PROBLEM(cyrus_unchecked, AS_NOTICE, USERS_UNKNOWN,
+	"Cyrus member {} was not checked", "Cyrus member {} has been checked",
+	"The mupdate server has just started, lacks the member's address, or has its [checks](cyrus.md#health-checks) "
+	"turned off.")
+
 PROBLEM(login_process_slow, AS_NOTICE, USERS_UNKNOWN,
 	"The login process of {} was not checked", "The login process of {} answers again",
 	"A login process has not sent its status within half a second.")

@@ -114,7 +114,9 @@ bool import_returns_end(struct import_pass *p, bool has_read_all)
 
 void import_returns_report(const struct import_user *u)
 {
-	if (u->lacks_state && u->counts[IMPORT_COPIED] > 0 && !u->job->recopies)
+	if (u->job->recopies || u->is_switched_back)
+		return;
+	if (u->lacks_state && u->counts[IMPORT_COPIED] > 0)
 		import_decision(u, NULL,
 		                "the state has no earlier run from this source; if there was one, "
 		                "mail that was deleted or moved in Roost has been copied again");

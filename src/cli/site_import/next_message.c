@@ -122,6 +122,21 @@ static struct forwarding compared_forwarding(struct journey *j, const struct acc
 	return rule_pause_filter(&pause, &stored);
 }
 
+static void store_for_user(struct journey *j, const struct account *user)
+{
+	if (map_put(&j->stored, bytes_of(user->id), j) == NULL)
+		virtual_words_add(&j->fate.mailboxes, j->run->arena, bytes_of(user->name));
+}
+
+/* The user who has forwarded the message keeps it. */
+static void refuse_transfer(struct journey *j, const struct transfer *transfer)
+{
+	struct account user;
+
+	if (transfer->user != NULL && account_by_id(j->lookup.command.txn, bytes_of(transfer->user), &user))
+		store_for_user(j, &user);
+}
+
 /* A mailbox that has the message ignores further copies. One that has forwarded it keeps it when it returns. */
 static void reach_user(struct journey *j, const struct transfer *transfer, const char *name)
 {
@@ -134,10 +149,8 @@ static void reach_user(struct journey *j, const struct transfer *transfer, const
 		return;
 	if (!was_forwarded_by(transfer, user.id))
 		f = compared_forwarding(j, &user);
-	if (f.count == 0 || f.keeps_copy) {
-		(void)map_put(&j->stored, bytes_of(user.id), j);
-		virtual_words_add(&j->fate.mailboxes, j->run->arena, bytes_of(user.name));
-	}
+	if (f.count == 0 || f.keeps_copy)
+		store_for_user(j, &user);
 	for (size_t i = 0; i < f.count; i++)
 		add_transfer(j, f.addresses[i], user.id, transfer);
 }
@@ -155,6 +168,8 @@ static void follow_transfer(struct journey *j, const struct transfer *transfer)
 		return;
 	}
 	j->fate.is_deferred |= result == FE_ADDRESS_DEFERRED;
+	if (result == FE_ADDRESS_UNKNOWN)
+		refuse_transfer(j, transfer);
 	if (result != FE_ADDRESS_FOUND)
 		return;
 	j->fate.is_discarded |= targets->discards;

@@ -150,6 +150,7 @@ def test_differences_are_named_before_and_after(old):
                  "differs 8 all@% in Postfix: ann@%, bob@%, dan@%, x@far.example; in Roost: ann@%, bob@%, dan@%, x@far.example (2 copies)")
     assert old.receivers("cy@%", "ann", "cy") == ["cy"]
 
+    assert old.decisions(usual + "dan@% gone@%, cy@%\n")[0] == "differs 2 dan@alt.% in Postfix: cy@%; in Roost: cy@%, dan@%"
     old.roost("alias remove team@% ann@%")
     lines = old.m.roost("import-site", "--virtual", old.write("virtual", usual + "typo@% nobody@%\n"), status=1).stdout.splitlines()
     assert lines[-5:-1] == ["Mail is forwarded to these outside domains:", "    far.example", "", "These need a decision:"] and lines[-1].startswith("FAILED")

@@ -277,7 +277,7 @@ def test_the_administrator_of_a_domain_stays_in_it(m):
 def test_new_targets_wait_for_every_daemon(m, record):
     """A daemon of an earlier release has no such flag in its record."""
     present = m.registry.get(record)
-    m.registry.put(record, {key: value for key, value in present.items() if key != "group_and_domain_aliases"})
-    for alias, target in ("@one.test", "@example.org"), ("x@one.test", "group:any"):
+    m.registry.put(record, {key: value for key, value in present.items() if key not in ("group_and_domain_aliases", "discarding_aliases")})
+    for alias, target in ("@one.test", "@example.org"), ("x@one.test", "group:any"), ("x@one.test", "/dev/null"):
         assert f"are upgraded, and {record.rpartition('/')[2]} is not" in m.alias("add", alias, target, status=1)
     m.registry.put(record, present)

@@ -132,9 +132,11 @@ static const struct cli_command *const backup_commands[] = {
 extern const struct cli_command
 	roost_import, roost_import_site, roost_export, roost_standby, roost_standby_list, roost_standby_adopt,
 	roost_standby_drop;
+extern const struct cli_command roost_cyrus, roost_cyrus_admit, roost_cyrus_move, roost_cyrus_end;
 static const struct cli_command *const migration_commands[] = {
 	&roost_import, &roost_import_site, &roost_export, &roost_standby, &roost_standby_list, &roost_standby_adopt,
-	&roost_standby_drop, NULL
+	&roost_standby_drop,
+	&roost_cyrus, &roost_cyrus_admit, &roost_cyrus_move, &roost_cyrus_end, NULL
 };
 
 extern const struct cli_command

@@ -1,4 +1,4 @@
-"""A Cyrus murder moves to Roost by the very words of docs/migration.md, and half of it back, while mail comes in."""
+"""A Cyrus murder moves to Roost by the very words of docs/reference/cyrus-by-hand.md, and half of it back, while mail comes in."""
 import collections
 import contextlib
 import imaplib

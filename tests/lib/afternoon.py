@@ -1,4 +1,4 @@
-"""A Cyrus murder, and an operator who follows docs/migration.md with it.
+"""A Cyrus murder, and an operator who follows docs/reference/cyrus-by-hand.md with it.
 
 The page's machines 192.0.2.N are 127.0.0.N, and each of its ports is one free port on all of them."""
 import collections
@@ -34,7 +34,7 @@ def blocks_of(page, heading, indent):
 
 class Site:
     def __init__(self, users):
-        self.blocks = blocks_of("keep-cyrus.md", "Replace the mupdate server", 8) + blocks_of("migration.md", "Moving a murder to Roost", 4)
+        self.blocks = blocks_of("keep-cyrus.md", "Replace the mupdate server", 8) + blocks_of("reference/cyrus-by-hand.md", "The steps", 4)
         self.unused, self.daemons, self.haproxy = set(self.blocks), {}, None
         self.dir = scratch.directory("roost-test.")
         self.cyrus = m = CyrusMurder(None, users=users, extra=MORE_KEYS)

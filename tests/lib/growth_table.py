@@ -295,9 +295,9 @@ NOT_RUN = {
     "It needs no cluster": "help, config check, config convert, sieve run",
     "It writes the files of this host": "setup, setup install, setup invite, setup join, setup renew-due, setup separate, setup watch-address, user add, user del, archive new-key",
     "It works with the plan that only root can read": "host list, host add, host replace, host rename, host remove, host maintenance, host alone",
-    "It works with the site's settings and secrets": "config set, config unset, config show, config adopt, setup move, setup new-secrets",
+    "It works with the site's settings and secrets": "config set, config unset, config show, config adopt, setup move, setup new-secrets, cyrus admit, cyrus end",
     "It works on a bucket": "archive init, archive drop-holds, adopt-storage",
     "It reads or replaces all files of a daemon": "dump, verify, partition remove, rebuild, reindex, replace, restore, resync, mupdate convert, mupdate import",
     "It works on the files that a failover has salvaged": "salvage show, salvage apply, salvage discard, salvage take",
-    "It is a client of a server that the operator names": "sieve audit, user compare, test-alert",
+    "It is a client of a server that the operator names": "sieve audit, user compare, test-alert, cyrus move",
 }

@@ -128,6 +128,7 @@ def site_parts():
         new_secrets=site_files("new_secrets"),
         drill=site_files("drill"),
         cyrus_failover=site_files("cyrus_failover"),
+        cyrus_move=site_files("cyrus_move"),
         service_address=site_files("service_address"),
         refusing_host=site_files("refusing_host"),
         reboots=site_files("reboots"),

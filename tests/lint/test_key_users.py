@@ -28,7 +28,7 @@ READ_IN_OTHER_ROLE = {
          # It has only the accounts of programs, and opens no mailbox.
          "oauth_* ldap_* account_* sasl_pwcheck_method sasl_saslauthd_path login_check_* login_account_failures login_secret log_logins ticket_lifetime_s "
          "auth_mech pts_module ptscache_timeout groups_file altnamespace unixhierarchysep crossdomains* domain_admins_keep_names defaultacl deleteright "
-         "cyrus_behaviour postuser",
+         "cyrus_behaviour cyrus_ca_file postuser",
     "B": "mupdate_listen policy_listen frontend_config login_socket tls_public_dir mail_programs_file spam_filter_socket queue_socket "
          "servers jmap http_* account_* login_secret ticket_lifetime_s oauth_sso_scope oauth_sso_reauthenticate oauth_sso_client_secret",
     "F": "servers servername partition- writers sync_* mupdate_listen csync_listen alert* smtp_* defaultacl archive_url erase_within expunge_delay "
@@ -47,6 +47,7 @@ READ_INDIRECTLY = {
            "strict_revocations password_scheme",  # by commands that are given the daemon's file
     "B": "sandbox_converter_paths backup_verify_budget backup_test_directory backup_copies_archive",  # by its backup process
     "F": "dns_resolver refuse_digest_passwords",  # by the API, and the commands that it runs
+    "T": "cyrus_hosts",  # by setup, from the settings
 }
 
 

@@ -26,6 +26,15 @@ bool backends_take_keys(struct registry_txn *t, const struct config *c)
 	return !has_unrestricted;
 }
 
+struct backend_login backend_login_at_cyrus(const struct config *c, const char *user)
+{
+	const bool has_own = config_string(c, "cyrus_account") != NULL;
+
+	return (struct backend_login){ .account = config_string(c, has_own ? "cyrus_account" : "proxy_authname"),
+		                       .password = config_string(c, has_own ? "cyrus_secret" : "proxy_password"),
+		                       .user = user };
+}
+
 struct sasl_client *backend_login_begin(const struct config *c, const char *mechanism, const struct backend_login *l)
 {
 	struct registry_txn *t = registry_read();

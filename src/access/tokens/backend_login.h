@@ -18,5 +18,7 @@ struct backend_login {
 };
 /* The client's side of a daemon's login, or NULL. With a ticket, the mechanism is SASL_TICKET. */
 struct sasl_client *backend_login_begin(const struct config *c, const char *mechanism, const struct backend_login *l);
+/* The login at a Cyrus backend, for USER. Its account and its password are NULL if C lacks them. */
+struct backend_login backend_login_at_cyrus(const struct config *c, const char *user);
 
 #endif

@@ -10,6 +10,7 @@
 #include "base64.h"
 #include "command.h"
 #include "compare_imported.h"
+#include "compare_move.h"
 #include "differences.h"
 #include "inventory_imap.h"
 #include "net_address.h"
@@ -23,10 +24,12 @@
 struct compare_run {
 	struct arena arena;
 	const struct args *args;
+	const char *name; /* as the operator has typed it */
 	struct imap_dial dial;
 	const char *master, *password_file, *password, *sieve, *save, *reader;
 	const char *old_name; /* at the source, if the import's check is used; otherwise empty */
-	bool skips_scripts, ignores_new;
+	bool is_shared, skips_scripts, ignores_new;
+	bool is_before_move; /* the source is Cyrus, and Roost does not have the user yet */
 	struct bytes root;
 	const char *subject;
 	struct inventory source, here;
@@ -66,8 +69,7 @@ static bool find_compared_tree(struct compare_run *c)
 {
 	const struct names names = names_of(c->args->config, BYTES_NONE, true);
 	struct buffer text = { 0 };
-	const bool ok = tree_home_root(c->args->config, c->args->operands[0], args_has(c->args, "--shared"), &text,
-	                               &c->why);
+	const bool ok = tree_home_root(c->args->config, c->name, c->is_shared, &text, &c->why);
 
 	c->root = arena_copy(&c->arena, buffer_bytes(&text));
 	buffer_clear(&text);
@@ -102,18 +104,11 @@ static void add_compared_script(const struct compare_run *c, struct inventory *s
 
 /* ---- the source ---- */
 
-static bool compares_user(const struct compare_run *c)
-{
-	return !args_has(c->args, "--shared");
-}
-
 /* Roost drops the default domain from a name, but the source may need it. */
 static const char *reader_at_source(const struct compare_run *c)
 {
-	const char *typed = c->args->operands[0];
-
-	if (compares_user(c) && strchr(typed, '@') != NULL && strchr(c->reader, '@') == NULL)
-		return typed;
+	if (!c->is_shared && strchr(c->name, '@') != NULL && strchr(c->reader, '@') == NULL)
+		return c->name;
 	return c->reader != NULL ? c->reader : "";
 }
 
@@ -174,7 +169,7 @@ static bool choose_by_source(struct compare_run *c, struct import_link *link)
 	import_link_begin(link, "CAPABILITY");
 	if (!import_link_run(link, note_cyrus_capability, &is_like_cyrus, &c->why))
 		return false;
-	if (!is_like_cyrus && compares_user(c) && c->save == NULL)
+	if (!is_like_cyrus && !c->is_shared && !c->is_before_move)
 		c->old_name = reader_at_source(c);
 	return true;
 }
@@ -187,9 +182,12 @@ static bool read_source_side(struct compare_run *c)
 
 	if (c->dial.address == NULL)
 		return inventory_load(&c->source, c->args->operands[1], c->subject, &c->why);
-	if ((c->password = import_secret(&c->arena, c->password_file, &c->why)) == NULL ||
-	    (compares_user(c) && c->save == NULL &&
-	     !compare_find_old_name(c->args->config, c->reader, &c->arena, &c->old_name, &c->why)))
+	if (c->password == NULL)
+		c->password = import_secret(&c->arena, c->password_file, &c->why);
+	if (c->password == NULL)
+		return false;
+	if (!c->is_shared && !c->is_before_move &&
+	    !compare_find_old_name(c->args->config, c->reader, &c->arena, &c->old_name, &c->why))
 		return false;
 	if (c->old_name[0] != '\0')
 		return true;
@@ -347,10 +345,47 @@ static int compare_sides(struct compare_run *c)
 	return ok ? count > 0 : command_failed(&c->why);
 }
 
+static void compare_run_fini(struct compare_run *c)
+{
+	arena_fini(&c->source.arena);
+	arena_fini(&c->here.arena);
+	arena_fini(&c->arena);
+}
+
+int compare_around_move(const struct args *a, const char *user, const char *address, compare_move_fn *move, void *arg)
+{
+	struct compare_run c = { .arena.is_secret = true,
+		                 .args = a,
+		                 .name = user,
+		                 .old_name = "",
+		                 .dial = { .scheme = "imap",
+		                           .address = address,
+		                           .ca_file = config_string(a->config, "cyrus_ca_file"),
+		                           .patience_ms = COMPARE_PATIENCE_MS },
+		                 .master = config_string(a->config, "cyrus_account"),
+		                 .password = config_string(a->config, "cyrus_secret"),
+		                 .skips_scripts = args_has(a, "--no-sieve"),
+		                 .ignores_new = true,
+		                 .is_before_move = true };
+	int status;
+
+	if (find_compared_tree(&c) && read_source_side(&c) && move(arg, &c.why)) {
+		status = compare_sides(&c);
+	} else {
+		(void)fault_context(&c.why, "%s", user);
+		status = command_failed(&c.why);
+	}
+	compare_run_fini(&c);
+	return status;
+}
+
 static int run_user_compare(const struct args *a)
 {
 	struct compare_run c = { .arena.is_secret = true,
 		                 .args = a,
+		                 .name = a->operands[0],
+		                 .is_shared = args_has(a, "--shared"),
+		                 .is_before_move = args_has(a, "--save"),
 		                 .old_name = "",
 		                 .master = args_text(a, "--master"),
 		                 .password_file = args_text(a, "--password-file"),
@@ -371,9 +406,7 @@ static int run_user_compare(const struct args *a)
 		             c.messages, c.save);
 	else
 		status = compare_sides(&c);
-	arena_fini(&c.source.arena);
-	arena_fini(&c.here.arena);
-	arena_fini(&c.arena);
+	compare_run_fini(&c);
 	return status;
 }
 

@@ -29,4 +29,4 @@ layer_sources += files(
   'setup_units.c',
   'setup_writers.c',
 )
-layer_dirs = ['hosts', 'move', 'programs', 'secrets', 'settings', 'site']
+layer_dirs = ['cyrus', 'hosts', 'move', 'programs', 'secrets', 'settings', 'site']

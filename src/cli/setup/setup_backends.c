@@ -15,6 +15,7 @@
 #include "rotation.h"
 #include "server_key.h"
 #include "setup_logins.h"
+#include "site_cyrus.h"
 #include "site_roles.h"
 #include "site_setup.h"
 
@@ -101,6 +102,7 @@ bool setup_backends_add_users(struct setup *s, struct setup_folder *f, const str
 		ok = (password = setup_password(s, account, why)) != NULL &&
 		     server_file_add_line(&text, m->server, bytes_of(account), bytes_of(password),
 		                          bytes_of(rotation_second_value(s, account)), why);
+	ok = ok && site_cyrus_add_backend_account(s, m->server, &text, why);
 	ok = ok && setup_folder_add(f, arena_printf(&s->arena, "backend-%s" BACKENDS_USERS_ENDING, m->name),
 	                            arena_copy(&s->arena, buffer_bytes(&text)), why);
 	buffer_fini(&text);

@@ -10,6 +10,7 @@
 #include "setup_copies.h"
 #include "setup_mx.h"
 #include "setup_logins.h"
+#include "site_cyrus.h"
 #include "site_files.h"
 #include "site_roles.h"
 #include "site_setup.h"
@@ -98,6 +99,19 @@ static void add_admin_networks(struct host_files *h)
 	buffer_add_str(&h->text, "admin_networks:");
 	for (size_t i = 0; i < h->s->hosts.count; i++)
 		buffer_addf(&h->text, " %s", h->s->hosts.at[i]);
+	if (h->file == SITE_FILE_MUPDATE) /* the members of a Cyrus pair ask for their roles there */
+		buffer_add_str(&h->text, site_cyrus_addresses(h->s, SITE_FILE_BACKEND));
+	buffer_add_u8(&h->text, '\n');
+}
+
+/* Cyrus's account has a password only at backends. Elsewhere, this keeps users from getting its name. */
+static void add_proxyservers(struct host_files *h)
+{
+	const char *cyrus = site_cyrus_account(h->s);
+
+	buffer_add_str(&h->text, "proxyservers: proxy");
+	if (cyrus != NULL)
+		buffer_addf(&h->text, " %s", cyrus);
 	buffer_add_u8(&h->text, '\n');
 }
 
@@ -153,7 +167,7 @@ static void add_daemon_keys(struct host_files *h, const char *accounts, const ch
 	setup_logins_add_keys(h->s, &h->text);
 	add_rules(h, RULES_STRICT_LOGINS | RULES_RESTRICTED_BACKENDS);
 	setup_backends_add_key(h->s, &h->text);
-	setup_privileged_add_key(h->s, &h->text);
+	setup_privileged_add_key(h->s, site_cyrus_addresses(h->s, h->file), &h->text);
 	add_rules(h, RULES_STRICT_ACCOUNTS | RULES_SANDBOX | RULES_STRICT_REVOCATIONS);
 }
 
@@ -219,6 +233,7 @@ static bool add_frontend_conf(struct host_files *h, struct fault *why)
 	                         "sieve_listen: *:4190\nlmtp_listen: *:24\n");
 	if (h->s->domain != NULL)
 		add_site_services(h);
+	site_cyrus_add_serverlist(h->s, &h->text);
 	for (size_t i = 0; i < h->s->spf_includes.count; i++)
 		buffer_addf(&h->text, "%s %s%s", i == 0 ? "spf_include:" : "", h->s->spf_includes.at[i],
 		            i + 1 == h->s->spf_includes.count ? "\n" : "");
@@ -229,7 +244,7 @@ static bool add_frontend_conf(struct host_files *h, struct fault *why)
 	if (h->s->domain != NULL && h->s->privileged_networks != NULL)
 		buffer_add_str(&h->text, "privileged_accounts: " SETUP_RELAY_ACCOUNT "\n");
 	if (h->s->domain != NULL)
-		buffer_add_str(&h->text, "proxyservers: proxy\n"); /* for the API's workers */
+		add_proxyservers(h); /* for the API's workers */
 	buffer_add_str(&h->text, "lmtp_admins: mta\n\n");
 	if (!add_client_keys(h, account, why) || !add_login_keys(h, "proxy", account, why))
 		return false;
@@ -307,7 +322,8 @@ static bool add_backend_conf(struct host_files *h, const struct setup_member *m,
 		add_daemon_keys(h, arena_printf(&s->arena, "backend-%s" BACKENDS_USERS_ENDING, m->name), "backend-");
 	else
 		add_daemon_keys(h, "daemons", "");
-	buffer_add_str(&h->text, "proxyservers: proxy\n\n");
+	add_proxyservers(h);
+	buffer_add_u8(&h->text, '\n');
 	add_rules(h, RULES_SPAM);
 	if (s->domain != NULL)
 		buffer_add_u8(&h->text, '\n');
@@ -344,12 +360,17 @@ static void add_etcd_keys(struct host_files *h)
 
 static bool add_mupdate_conf(struct host_files *h, struct fault *why)
 {
+	const struct setup_list *cyrus = site_cyrus_servers(h->s);
+
 	begin_conf(h, SITE_FILE_MUPDATE, "The mupdate server");
 	buffer_addf(&h->text, "configdirectory: /var/lib/roost/mupdate\n\nmupdate_listen: %s:3905\n", h->inner);
 	add_daemon_keys(h, "daemons", "");
-	buffer_add_str(&h->text, "proxyservers: proxy\nservers:");
+	add_proxyservers(h);
+	buffer_add_str(&h->text, "servers:");
 	for (size_t i = 0; i < h->s->servers.count; i++)
 		buffer_addf(&h->text, " %s", h->s->servers.at[i]);
+	for (size_t i = 0; i < cyrus->count; i++)
+		buffer_addf(&h->text, " %s", cyrus->at[i]);
 	buffer_add_u8(&h->text, '\n');
 	if (!add_frontend_account(h, why))
 		return false;
@@ -371,9 +392,11 @@ static bool add_admin_conf(struct host_files *h, struct fault *why)
 	begin_conf(h, SITE_FILE_COMMANDS, "For administrators' commands");
 	if (!add_client_keys(h, h->s->logins == SETUP_LOGINS_STRICT ? SETUP_COMMAND_ACCOUNT : "admin", why))
 		return false;
-	if (h->s->logins != SETUP_LOGINS_OPEN) /* so that commands give these names to no user */
-		buffer_add_str(&h->text,
-		               "admins: admin " SETUP_COMMAND_ACCOUNT "\nproxyservers: proxy\nlmtp_admins: mta\n");
+	if (h->s->logins != SETUP_LOGINS_OPEN) { /* so that commands give these names to no user */
+		buffer_add_str(&h->text, "admins: admin " SETUP_COMMAND_ACCOUNT "\n");
+		add_proxyservers(h);
+		buffer_add_str(&h->text, "lmtp_admins: mta\n");
+	}
 	buffer_addf(&h->text, "status_from: %s:%u %s:%u", setup_bracketed(h->s, h->s->frontends.at[0]),
 	            SETUP_STATUS_PORT, setup_bracketed(h->s, h->s->members[0].host), SETUP_STATUS_PORT);
 	if (h->s->domain != NULL && strcmp(h->host, h->s->frontends.at[0]) != 0) /* in case that host is lost */
@@ -426,6 +449,19 @@ static bool add_private_file(struct host_files *h, const char *name, const char 
 	                         arena_printf(&h->s->arena, "%s/private/%s%s", h->s->dir, stem, ending), why);
 }
 
+static bool add_daemons_file(struct host_files *h, struct fault *why)
+{
+	struct bytes own;
+
+	if (!setup_read(h->s, arena_printf(&h->s->arena, "%s/private/daemons", h->s->dir), &own, why))
+		return false;
+	buffer_clear(&h->text);
+	buffer_add(&h->text, own);
+	if (!site_cyrus_add_directory_accounts(h->s, &h->text, why))
+		return false;
+	return setup_folder_add(h->folder, "daemons", arena_copy(&h->s->arena, buffer_bytes(&h->text)), why);
+}
+
 static bool add_frontend_certificate(struct host_files *h, struct fault *why)
 {
 	return add_private_file(h, ROLES_FRONTEND_KEY, h->host, ROLES_FRONTEND_STEM ".key", why) &&
@@ -455,8 +491,8 @@ bool setup_fill_folder(struct setup *s, const char *host, struct setup_folder *f
 		h.inner = setup_bracketed(s, host);
 	f->path = arena_printf(&s->arena, "%s/hosts/%s", s->dir, host);
 	ok = add_all_confs(&h, why) && (!has_frontend || add_private_file(&h, "users", "users", "", why)) &&
-	     (!needs_daemons || add_private_file(&h, "daemons", "daemons", "", why)) &&
-	     (!has_backend_files || add_backend_files(&h, why)) && add_private_file(&h, "key.pem", host, ".key", why) &&
+	     (!needs_daemons || add_daemons_file(&h, why)) && (!has_backend_files || add_backend_files(&h, why)) &&
+	     add_private_file(&h, "key.pem", host, ".key", why) &&
 	     add_private_file(&h, "cert.pem", host, ".pem", why) &&
 	     setup_folder_copy(s, f, "ca.pem", arena_printf(&s->arena, "%s/ca.pem", s->dir), why) &&
 	     (!has_frontend || !has_separate_roles(&h) || add_frontend_certificate(&h, why)) &&

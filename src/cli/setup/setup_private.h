@@ -333,8 +333,8 @@ bool setup_site_complete(struct setup *s, const char *host, bool must_resolve, s
 bool setup_privileged_set(struct setup *s, const char *value, struct fault *why);
 /* Choose the networks of a new site. IS_ON_SITE: this run starts the site. */
 void setup_privileged_choose(struct setup *s, bool is_on_site);
-/* Append the key for a daemon's file. */
-void setup_privileged_add_key(const struct setup *s, struct buffer *text);
+/* Append the key for a daemon's file. FURTHER has addresses for only that daemon, each after a space. */
+void setup_privileged_add_key(const struct setup *s, const char *further, struct buffer *text);
 /* Print from where administrators can log in, and how to change that. */
 void setup_privileged_print(const struct setup *s);
 

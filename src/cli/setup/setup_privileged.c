@@ -61,7 +61,7 @@ void setup_privileged_choose(struct setup *s, bool is_on_site)
 		s->privileged_networks = arena_printf(&s->arena, " %s%s", text, a.n == 4 ? "" : "/64");
 }
 
-void setup_privileged_add_key(const struct setup *s, struct buffer *text)
+void setup_privileged_add_key(const struct setup *s, const char *further, struct buffer *text)
 {
 	if (s->privileged_networks == NULL)
 		return;
@@ -69,7 +69,7 @@ void setup_privileged_add_key(const struct setup *s, struct buffer *text)
 	               "# Change this on all hosts with `roost setup --privileged-networks`.\nprivileged_networks:");
 	for (size_t i = 0; i < s->hosts.count; i++)
 		buffer_addf(text, " %s", s->hosts.at[i]);
-	buffer_addf(text, "%s\n", s->privileged_networks);
+	buffer_addf(text, "%s%s\n", s->privileged_networks, further);
 }
 
 void setup_privileged_print(const struct setup *s)

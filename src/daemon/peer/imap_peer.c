@@ -158,16 +158,16 @@ struct imap_peer *imap_peer_new(const struct imap_peer_class *class, const struc
 	p->client = imap_client_new(NULL);
 	p->client->name = "it";
 	p->client->input.limits = (struct imap_limits){ .line = PEER_MAX_LINE, .response = 2 * PEER_MAX_LINE };
-	p->login = (struct imap_login){
-		.config = config,
-		.tls = tls,
-		.address = p->address,
-		.as = { .server = class->is_cyrus ? NULL : p->server,
-		        .account = config_string(config, class->is_cyrus ? "proxy_authname" : "mupdate_authname"),
-		        .password = config_string(config, class->is_cyrus ? "proxy_password" : "mupdate_password"),
-		        .user = "" },
-		.on_refused = log_refused_account
-	};
+	p->login = (struct imap_login){ .config = config,
+		                        .tls = tls,
+		                        .address = p->address,
+		                        .as = { .server = p->server,
+		                                .account = config_string(config, "mupdate_authname"),
+		                                .password = config_string(config, "mupdate_password"),
+		                                .user = "" },
+		                        .on_refused = log_refused_account };
+	if (class->is_cyrus)
+		p->login.as = backend_login_at_cyrus(config, "");
 	p->conn = conn_dial(loop_current(), p->address, NULL, PEER_DIAL_MS, &events, p);
 	return p;
 }

@@ -22,6 +22,14 @@ bool reload_open_tls(const struct config *c, struct tls_context **server_r, stru
 	return *client_r != NULL;
 }
 
+bool reload_open_cyrus_tls(const struct config *c, struct tls_context **cyrus_r, struct fault *why)
+{
+	if (config_string(c, "cyrus_ca_file") == NULL)
+		return true;
+	*cyrus_r = tls_client_new(config_string(c, "cyrus_ca_file"), why);
+	return *cyrus_r != NULL;
+}
+
 /* A certificate where there was none, or none where there was one, changes what ports and sessions are made of. */
 static const char *fixed_tls(const struct reload *r, const struct config *read)
 {
@@ -98,6 +106,8 @@ bool reload_tls(const struct reload *r, struct fault *why)
 		                config_string(c, "tls_login_ca_file"), why);
 	if (r->client != NULL &&
 	    !tls_reload(r->client, NULL, NULL, config_string(c, "tls_client_ca_file"), ok ? why : &other))
+		ok = false;
+	if (r->cyrus != NULL && !tls_reload(r->cyrus, NULL, NULL, config_string(c, "cyrus_ca_file"), ok ? why : &other))
 		ok = false;
 	reload_state_set(RELOAD_CERTIFICATE, ok ? NULL : why->what);
 	return ok;

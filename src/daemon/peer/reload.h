@@ -10,6 +10,7 @@ struct reload {
 	const struct config *config;
 	struct tls_context *server; /* NULL: it was started without a certificate, and needs a restart to have one */
 	struct tls_context *client; /* NULL: it dials no other daemon */
+	struct tls_context *cyrus;  /* NULL: it has no cyrus_ca_file */
 	/* Whether this role can run with CONFIG; called with ARG. */
 	bool (*check)(const void *arg, const struct config *config, struct fault *why);
 	const void *arg;
@@ -19,6 +20,8 @@ struct reload {
 /* Make the contexts of SERVER, if there is a certificate, and CLIENT. False with WHY. */
 bool reload_open_tls(const struct config *config, struct tls_context **server_r, struct tls_context **client_r,
                      struct fault *why);
+/* Make the context for Cyrus backends, if cyrus_ca_file is set. False with WHY. */
+bool reload_open_cyrus_tls(const struct config *config, struct tls_context **cyrus_r, struct fault *why);
 
 /* Read the file again. If it is wrong all values stay as they are. Whatever comes of it is logged, with the keys that
  * changed and those that need a restart. */

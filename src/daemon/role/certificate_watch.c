@@ -55,7 +55,7 @@ static uint64_t stamp_of_public_dir(const char *path)
 static uint64_t stamp_of_certificates(const struct role *r)
 {
 	static const char *const keys[] = { "tls_server_cert", "tls_server_key", "tls_client_ca_file",
-		                            "tls_login_ca_file" };
+		                            "tls_login_ca_file", "cyrus_ca_file" };
 	uint64_t sum = r->class->kind == ROSTER_FRONTEND
 	                       ? stamp_of_public_dir(config_string(r->config, "tls_public_dir"))
 	                       : 0;
@@ -67,7 +67,9 @@ static uint64_t stamp_of_certificates(const struct role *r)
 
 static void load_changed_certificates(const struct role *r)
 {
-	const struct reload reload = { .config = r->config, .server = r->tls_server, .client = r->tls_client };
+	const struct reload reload = {
+		.config = r->config, .server = r->tls_server, .client = r->tls_client, .cyrus = r->tls_cyrus
+	};
 	struct fault why;
 
 	if (reload_tls(&reload, &why))

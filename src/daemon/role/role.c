@@ -287,6 +287,7 @@ static void on_reload_signal(void *arg)
 	const struct reload reload = { .config = r->config,
 		                       .server = r->tls_server,
 		                       .client = r->tls_client,
+		                       .cyrus = r->tls_cyrus,
 		                       .check = check_config,
 		                       .arg = r->class,
 		                       .fixed = r->class->fixed_keys };
@@ -379,6 +380,8 @@ static bool open_all(struct role *r, struct fault *why)
 	r->users = role_is_separated(r) ? users_open_masked(c, why) : users_open(config_string(c, "users_file"), why);
 	if (r->users == NULL || !reload_open_tls(c, &r->tls_server, &r->tls_client, why))
 		return false;
+	if (!reload_open_cyrus_tls(c, &r->tls_cyrus, why))
+		return false;
 	users_use_default_domain(r->users, c);
 	if (config_switch(c, "username_tolower"))
 		users_ignore_case(r->users);
@@ -414,6 +417,7 @@ static bool close_all(struct role *r, struct fault *why)
 	is_well = r->class->close(r->arg, why);
 	tls_free(&r->tls_server);
 	tls_free(&r->tls_client);
+	tls_free(&r->tls_cyrus);
 	permit_watches_close();
 	login_service_close(&r->login_service);
 	users_close(&r->users);

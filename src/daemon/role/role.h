@@ -130,6 +130,7 @@ struct role {
 	struct login_service *login_service;
 	struct tls_context *tls_server; /* NULL without a certificate */
 	struct tls_context *tls_client;
+	struct tls_context *tls_cyrus; /* for Cyrus backends; NULL: TLS_CLIENT is */
 	bool has_started;
 	struct roster *roster;  /* the role keeps it up to date, */
 	struct traffic traffic; /* and counts its deliveries here */

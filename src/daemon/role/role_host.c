@@ -40,10 +40,12 @@ static bool can_read_accounts(const struct config *c, struct fault *why)
 static bool can_use_tls(const struct config *c, struct fault *why)
 {
 	struct tls_context *server = NULL, *client = NULL;
-	const bool ok = reload_open_tls(c, &server, &client, why);
+	struct tls_context *cyrus = NULL;
+	const bool ok = reload_open_tls(c, &server, &client, why) && reload_open_cyrus_tls(c, &cyrus, why);
 
 	tls_free(&server);
 	tls_free(&client);
+	tls_free(&cyrus);
 	return ok;
 }
 

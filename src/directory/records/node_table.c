@@ -270,11 +270,14 @@ void node_table_write_node(struct buffer *to, const struct node *n, unsigned lev
 	node_line_write(to, &line, level);
 }
 
-void node_table_write_all(struct buffer *to, const struct node_table *table, unsigned level)
+void node_table_write_all(struct buffer *to, const struct node_table *table, unsigned level,
+                          server_filter_fn *is_removed, const void *arg)
 {
 	MAP_EACH (entry, &table->servers) {
 		struct server *s = entry.value;
 
+		if (is_removed(arg, s))
+			continue;
 		/* Members first: whoever hears of a master knows its addresses already. */
 		LIST_EACH(at, &s->members)
 		{

@@ -106,6 +106,9 @@ const struct member *member_of(const struct node *n);
  * of a member or frontend. */
 void node_table_write_server(struct buffer *to, const struct server *s);
 void node_table_write_node(struct buffer *to, const struct node *n, unsigned level);
-void node_table_write_all(struct buffer *to, const struct node_table *table, unsigned level);
+/* Servers for which IS_REMOVED, called with ARG, returns true are left out. */
+typedef bool server_filter_fn(const void *arg, const struct server *s);
+void node_table_write_all(struct buffer *to, const struct node_table *table, unsigned level,
+                          server_filter_fn *is_removed, const void *arg);
 
 #endif

@@ -77,6 +77,8 @@ static void report_node(void *arg, struct node *n)
 
 	if (s != NULL && !s->uses_registry)
 		return; /* its release has no registry */
+	if (node_is_member(n) && node_table_server(&d->nodes, line.server, false)->is_foreign)
+		return; /* neither has Cyrus */
 	if (s != NULL && s->registry_asked >= r->wait->number)
 		line.state = owes_answer(s, r->wait) ? CONFIRMATION_SILENT : CONFIRMATION_STORED;
 	else if (n->session == DIR_ELSEWHERE)

@@ -142,11 +142,62 @@ static bool has_moved_to_sender(const struct dir_session *s, struct bytes name)
 	return false;
 }
 
+/* A replica's writes are answered with OK and ignored, because an error would stop Cyrus's replication. */
+static bool is_master_at_cyrus(const struct dir_session *s)
+{
+	const struct server *own = node_table_server(&s->dir->nodes, bytes_of(s->server), false);
+
+	return own != NULL && own->is_foreign && s->member != NULL && strcmp(own->master, s->member) == 0;
+}
+
+static bool is_active_in_roost(const struct dir_session *s, struct bytes name)
+{
+	struct kv_txn *t = kv_read(s->dir->kv, NULL);
+	const struct server *owner = NULL;
+	struct record record;
+
+	if (t != NULL && record_get(t, name, &record) == KV_OK && record.state == RECORD_ACTIVE)
+		owner = node_table_server(&s->dir->nodes, location_of(record.location).server, false);
+	kv_end(&t);
+	return owner != NULL && !owner->is_foreign && owner->epoch > 0;
+}
+
+/* A replica that has missed an XFER still has the user's mailboxes, and announces them once it is promoted. */
+static bool is_stale_copy_at_cyrus(const struct dir_session *s, struct bytes name)
+{
+	const struct bytes top = names_top(name);
+
+	if (!is_master_at_cyrus(s) || dir_move_has(s->dir, top))
+		return false;
+	if (bytes_ends(name, BYTES_LIT(".#sieve"))) /* a move to Cyrus creates it before the commit */
+		return false;
+	return is_active_in_roost(s, names_is_user_root(top) ? top : name);
+}
+
+/* With Debian's defaults, Cyrus creates an INBOX for every login, and may have done so before it joined. */
+static bool is_new_privileged_inbox(const struct dir_session *s, struct bytes name)
+{
+	struct record record;
+	struct kv_txn *t;
+	bool is_new;
+
+	if (!is_master_at_cyrus(s) || !dir_guard_is_privileged(s->dir, name))
+		return false;
+	t = kv_read(s->dir->kv, NULL);
+	is_new = t != NULL && record_get(t, name, &record) == KV_OK && record.state == RECORD_NONE;
+	kv_end(&t);
+	return is_new;
+}
+
 const char *dir_guard_mailbox_refusal(struct dir_session *s, enum record_command command, struct bytes name)
 {
 	s->has_deleted_as_cyrus |= command == RECORD_DELETE && !s->has_joined;
 	if (!dir_guard_applies(s))
 		return NULL;
+	if (command == RECORD_ACTIVATE && is_stale_copy_at_cyrus(s, name))
+		return dir_guard_refuse(s, "activate a mailbox that has moved to Roost");
+	if (command == RECORD_ACTIVATE && is_new_privileged_inbox(s, name))
+		return dir_guard_refuse(s, "activate the INBOX of a privileged account");
 	/* Only Cyrus passes a mailbox on in this way. */
 	if (command == RECORD_ACTIVATE && is_reserved_by_other_roost_server(s, name) && !has_moved_to_sender(s, name))
 		return dir_guard_refuse(s, "activate a mailbox that another server has reserved");

@@ -103,7 +103,7 @@ static void begin_watching(struct dir_session *s)
 	struct buffer out = { 0 };
 
 	write_own_services(s, &out);
-	node_table_write_all(&out, &s->dir->nodes, s->level);
+	node_table_write_all(&out, &s->dir->nodes, s->level, dir_server_is_removed, s->dir);
 	dir_awaited_write(s->dir, &out);
 	if (s->level >= DIR_LEVEL_JOBS)
 		s->dir->hooks->jobs_write(s->dir, &out, s->level);
@@ -346,4 +346,11 @@ bool dir_server_is_forgotten(const struct server *s)
 	is = s->epoch < server_forgotten_before(t, bytes_of(s->name));
 	registry_end(&t);
 	return is;
+}
+
+bool dir_server_is_removed(const void *directory, const struct server *s)
+{
+	if (!list_is_empty(&s->members) || dir_is_configured(directory, s->name))
+		return false;
+	return dir_server_is_forgotten(s);
 }

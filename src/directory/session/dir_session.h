@@ -248,6 +248,8 @@ void dir_nodes_left(struct dir_session *s);
 /* Whether `roost server forget` has given S up. If S returns, it gets a new term, and applies the log of changes
  * without a job. */
 bool dir_server_is_forgotten(const struct server *s);
+/* Whether S is also gone from the configuration of DIRECTORY. Its term stays on record, but nobody is told of it. */
+server_filter_fn dir_server_is_removed;
 /* Whether a member of S has a session. */
 bool dir_server_is_up(const struct server *s);
 /* Whether ACCOUNT may join SERVER as MEMBER, by `servers`. */

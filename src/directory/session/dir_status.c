@@ -244,6 +244,8 @@ static void status_servers(struct directory *d, struct buffer *status, struct bu
 	MAP_EACH (entry, &d->nodes.servers) {
 		const struct server *server = entry.value;
 
+		if (dir_server_is_removed(d, server))
+			continue;
 		status_server(d, status, server);
 		LIST_EACH(at, &server->members)
 		{
@@ -280,7 +282,7 @@ static void update_roster(struct directory *d)
 	MAP_EACH (entry, &d->nodes.servers) {
 		const struct server *s = entry.value;
 
-		if (server_is_known(s))
+		if (server_is_known(s) && !dir_server_is_removed(d, s))
 			roster_note_term(roster, entry.key, s->epoch, bytes_of(s->master), bytes_of(s->in_sync));
 		if (dir_is_awaited(d, s))
 			buffer_addf(&awaited, "%s ", s->name);

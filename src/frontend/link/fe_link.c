@@ -11,6 +11,7 @@
 #include "outcomes.h"
 #include "peer_link.h"
 #include "policy.h"
+#include "role.h"
 #include "ticket_store.h"
 
 #define LINK_DIAL_MS 3000
@@ -138,18 +139,27 @@ static void account_refused(const struct imap_login *login, struct bytes answer)
 
 static struct backend_login describe_login(const struct frontend *fe, const char *server, const char *user)
 {
-	return (struct backend_login){ .server = locations_is_roost_server(fe->locations, bytes_of(server)) ? server
-		                                                                                            : NULL,
+	if (!locations_is_roost_server(fe->locations, bytes_of(server)))
+		return backend_login_at_cyrus(fe->config, user);
+	return (struct backend_login){ .server = server,
 		                       .account = config_string(fe->config, "proxy_authname"),
 		                       .password = config_string(fe->config, "proxy_password"),
 		                       .user = user };
+}
+
+/* Cyrus's CA must not vouch for a member. */
+static struct tls_context *tls_for_server(const struct frontend *fe, const char *server)
+{
+	if (fe->role->tls_cyrus == NULL || locations_is_roost_server(fe->locations, bytes_of(server)))
+		return fe->tls_client;
+	return fe->role->tls_cyrus;
 }
 
 struct imap_login frontend_imap_login(const struct frontend *fe, const char *server, const char *address,
                                       const char *user)
 {
 	return (struct imap_login){ .config = fe->config,
-		                    .tls = fe->tls_client,
+		                    .tls = tls_for_server(fe, server),
 		                    .address = address,
 		                    .as = describe_login(fe, server, user),
 		                    .on_refused = account_refused };
@@ -198,7 +208,7 @@ bool fe_link_log_in(struct fe_link *l, bool offers_tls, struct bytes mechanisms)
 
 void fe_link_start_tls(struct fe_link *l)
 {
-	conn_start_tls_client(l->conn, l->shard->fe->tls_client);
+	conn_start_tls_client(l->conn, tls_for_server(l->shard->fe, l->server));
 }
 
 bool fe_link_answer_challenge(struct fe_link *l, struct bytes base64)

@@ -23,7 +23,7 @@
 #define DAEMON_READS HOST_PATHS "+sandbox_read_paths "
 #define DAEMON_WRITES WRITTEN_BY_ALL "$ROOST_HELD_TASKS $ROOST_SLOW_READS $ROOST_WORKER_COSTS +sandbox_write_paths "
 #define DAEMON_FILES "/etc/resolv.conf $SSL_CERT_FILE $OPENSSL_CONF users_file tls_server_cert tls_server_key " \
-	"tls_client_ca_file tls_login_ca_file events_ca_file archive_key_file s3_ca_file backup_s3_ca_file "
+	"tls_client_ca_file tls_login_ca_file cyrus_ca_file events_ca_file archive_key_file s3_ca_file backup_s3_ca_file "
 #define LOGIN_FILES "oauth_jwks_file oauth_ca_file groups_file ldap_ca_file ldap_client_cert ldap_client_key "
 
 static const struct sandbox_role sandbox_roles[] = {

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "backend_login.h"
 #include "calendar_job.h"
 #include "cyrus_files.h"
 #include "imap_flags.h"
@@ -202,11 +203,12 @@ bool cyrus_fit_check(const struct backend *b, struct bytes root, cyrus_misfit_fn
 	struct fitting f = { .view = backend_view(b, why), .fn = fn, .arg = arg };
 	struct buffer user = { 0 };
 	struct mailbox inbox;
+	const struct backend_login login = backend_login_at_cyrus(b->cfg, "");
 	bool ok;
 
 	if (f.view == NULL)
 		return false;
-	if (config_string(b->cfg, "proxy_authname") == NULL || config_string(b->cfg, "proxy_password") == NULL)
+	if (login.account == NULL || login.password == NULL)
 		fn(arg, true,
 		   arena_printf(&f.arena, "%s needs proxy_authname and proxy_password: one of Cyrus's admins",
 		                b->server));

@@ -13,6 +13,7 @@
 
 #include "adopt_imported.h"
 #include "alloc.h"
+#include "backend_login.h"
 #include "clock.h"
 #include "cyrus_copy.h"
 #include "imap_peer.h"
@@ -468,9 +469,10 @@ void move_out_break_off(struct backend *b)
 static void out_refused(void *arg, const char *why)
 {
 	struct move_out *o = arg;
+	const char *key = config_is_set(o->backend->cfg, "cyrus_account") ? "cyrus_account" : "proxy_authname";
 
 	imap_peer_free(&o->link);
-	out_fail(o, true, arena_printf(&o->arena, "proxy_authname cannot log in at %s: %s", o->target, why));
+	out_fail(o, true, arena_printf(&o->arena, "%s cannot log in at %s: %s", key, o->target, why));
 }
 
 static void out_dial(void *arg)
@@ -480,17 +482,19 @@ static void out_dial(void *arg)
 	};
 	struct move_out *o = arg;
 	struct backend *b = o->backend;
+	const struct backend_login login = backend_login_at_cyrus(b->cfg, "");
+	struct tls_context *tls = b->role->tls_cyrus != NULL ? b->role->tls_cyrus : b->role->tls_client;
 
 	if (map_get(&b->move_source->outgoing, o->copy.root) != NULL) {
 		out_leave(o); /* a job that was given up still removes its copy */
-	} else if (config_string(b->cfg, "proxy_authname") == NULL || config_string(b->cfg, "proxy_password") == NULL) {
+	} else if (login.account == NULL || login.password == NULL) {
 		out_fail(o, true,
 		         arena_printf(&o->arena, "%s needs proxy_authname and proxy_password: one of Cyrus's admins",
 		                      b->server));
 	} else {
 		(void)map_put(&b->move_source->outgoing, o->copy.root, o);
 		o->awaits_cyrus = true;
-		o->link = imap_peer_new(&cyrus_class, b->cfg, b->role->tls_client, o->target,
+		o->link = imap_peer_new(&cyrus_class, b->cfg, tls, o->target,
 		                        arena_printf(&o->arena, "%s:%u", o->target, service_port(SERVICE_IMAP)), o);
 	}
 }

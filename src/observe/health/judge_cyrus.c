@@ -136,6 +136,7 @@ static void judge_cyrus_sync(struct health *h, struct health_server *s, const js
 	if (bytes_has_word(bytes_of(s->in_sync), bytes_of(m.name)) || !acts_as(master, "master"))
 		return;
 	if (copy[0] == '\0') {
+		h->effects |= MAIL_DELAYED;
 		state = "is saving the mail that only it has";
 		advice = CHECK_KEEPALIVED;
 	} else if (strcmp(copy, json_get_text(master, "copy")) != 0) {

@@ -186,6 +186,7 @@ class Move(contextlib.ExitStack):
         shutil.copy(f"{self.radicale.dir}/secret", home / "dav-secret")
         (home / "domains").write_text("example.org\nexample.com\n")
         (home / "virtual").write_text(self.virtual)
+        (home / "postconf").write_text("myhostname = old.example.org\nrecipient_delimiter = +\n")
         (home / "keys/example.com").mkdir(parents=True)
         openssl("genrsa", "-out", home / "keys/example.com/mail.private", 2048)
 

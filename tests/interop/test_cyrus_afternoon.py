@@ -191,8 +191,11 @@ def mbsync(ports, top, before):
 
 
 def replace_directory(site):
-    mupdate = site.configure("mupdate", "mupdate", site.keys("members-backenda"))
-    site.run("user add backenda1")
+    other_account = {"members-backenda": "backenda1=backenda1"}
+    mupdate = site.configure("mupdate", "mupdate", site.keys("servers: backenda") | {"servers": "backendb"} | other_account)
+    site.run("user add backendb")
+    with open(site.dir + "/users", "a") as f:
+        f.write(scram_line("backenda1", PASSWORD))
     site.start(follower := site.configure("mupdate", "follow", site.keys("roost/follow\n")))
     site.run("curl")
     site.cyrus.d.kill()
@@ -201,7 +204,7 @@ def replace_directory(site):
     site.start(mupdate)
     for backend in site.backends.values():
         assert backend.run("ctl_mboxlist", "-m").returncode == 0
-    mupdate.values.update(site.keys("members-backendb"))
+    mupdate.values.update(site.keys("members-backendb") | other_account)
     assert mupdate.stop() == 0
     site.start(mupdate)
     site.run("user add roosta")

@@ -23,6 +23,7 @@ as_cyrus() { tool=$1; shift; setpriv --reuid cyrus --regid mail --clear-groups /
 sync_client() { as_cyrus sync_client "$@"; }
 ctl_mboxlist() { as_cyrus ctl_mboxlist "$@"; }
 cyr_deny() { as_cyrus cyr_deny "$@"; }
+systemctl() { :; }
 cyradm() { command cyradm --norc -w secret1234 --port 143 "$@"; }
 """
 
@@ -34,8 +35,9 @@ def blocks_of(page, heading, indent):
 
 class Site:
     def __init__(self, users):
-        self.blocks = blocks_of("keep-cyrus.md", "Replace the mupdate server", 8) + blocks_of("reference/cyrus-by-hand.md", "The steps", 4)
-        self.unused, self.daemons, self.haproxy = set(self.blocks), {}, None
+        own = blocks_of("reference/cyrus-by-hand.md", "The steps", 4)
+        self.blocks = blocks_of("keep-cyrus.md", "Replace the mupdate server", 8) + own
+        self.unused, self.daemons, self.haproxy = set(own), {}, None
         self.dir = scratch.directory("roost-test.")
         self.cyrus = m = CyrusMurder(None, users=users, extra=MORE_KEYS)
         self.backends = {"backenda": m.a1, "backendb": m.b}

@@ -30,7 +30,7 @@ struct journey {
 	struct arena arena;
 	struct transfer *last;
 	size_t transfer_count;
-	struct map stored; /* the ids of the accounts that have the message */
+	struct map stored; /* the ids of the accounts that have the message, and the arrivals of refuse_transfer() */
 	struct mail_fate fate;
 };
 
@@ -122,19 +122,16 @@ static struct forwarding compared_forwarding(struct journey *j, const struct acc
 	return rule_pause_filter(&pause, &stored);
 }
 
-static void store_for_user(struct journey *j, const struct account *user)
-{
-	if (map_put(&j->stored, bytes_of(user->id), j) == NULL)
-		virtual_words_add(&j->fate.mailboxes, j->run->arena, bytes_of(user->name));
-}
-
-/* The user who has forwarded the message keeps it. */
+/* A user who has forwarded the message without a copy keeps it, once for each transfer that has brought it. */
 static void refuse_transfer(struct journey *j, const struct transfer *transfer)
 {
+	const char *arrival = arena_printf(&j->arena, "%s %p", transfer->user, (const void *)transfer->former);
 	struct account user;
 
-	if (transfer->user != NULL && account_by_id(j->lookup.command.txn, bytes_of(transfer->user), &user))
-		store_for_user(j, &user);
+	if (map_get(&j->stored, bytes_of(transfer->user)) != NULL || map_put(&j->stored, bytes_of(arrival), j) != NULL)
+		return;
+	if (account_by_id(j->lookup.command.txn, bytes_of(transfer->user), &user))
+		virtual_words_add(&j->fate.mailboxes, j->run->arena, bytes_of(user.name));
 }
 
 /* A mailbox that has the message ignores further copies. One that has forwarded it keeps it when it returns. */
@@ -149,8 +146,10 @@ static void reach_user(struct journey *j, const struct transfer *transfer, const
 		return;
 	if (!was_forwarded_by(transfer, user.id))
 		f = compared_forwarding(j, &user);
-	if (f.count == 0 || f.keeps_copy)
-		store_for_user(j, &user);
+	if (f.count == 0 || f.keeps_copy) {
+		(void)map_put(&j->stored, bytes_of(user.id), j);
+		virtual_words_add(&j->fate.mailboxes, j->run->arena, bytes_of(user.name));
+	}
 	for (size_t i = 0; i < f.count; i++)
 		add_transfer(j, f.addresses[i], user.id, transfer);
 }
@@ -168,7 +167,7 @@ static void follow_transfer(struct journey *j, const struct transfer *transfer)
 		return;
 	}
 	j->fate.is_deferred |= result == FE_ADDRESS_DEFERRED;
-	if (result == FE_ADDRESS_UNKNOWN)
+	if (result == FE_ADDRESS_UNKNOWN && transfer->user != NULL)
 		refuse_transfer(j, transfer);
 	if (result != FE_ADDRESS_FOUND)
 		return;

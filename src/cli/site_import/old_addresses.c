@@ -102,7 +102,9 @@ static void find_site_domains(struct address_listing *l)
 /* Otherwise a user without an entry gets exactly their own mail on both sides, and need not be listed. */
 static bool may_divert_users(const struct address_listing *l)
 {
-	if (l->name_domains.count > 1 || strcmp(l->run->postfix->delimiters, "+") != 0)
+	if (l->name_domains.count > 1 && user_names_have_domains(l->run->config))
+		return true;
+	if (strcmp(l->run->postfix->delimiters, "+") != 0)
 		return true;
 	for (size_t i = 0; i < l->table->rows.count; i++) {
 		if (((const struct postfix_row *)l->table->rows.at[i])->name[0] == '@')

@@ -75,7 +75,8 @@ static struct bytes without_extension(struct site_import *run, const char *end, 
 	return bytes_of(arena_printf(run->arena, "%.*s%s", (int)(local.n - strlen(extension)), end, end + local.n));
 }
 
-static void add_old_end(struct site_import *run, const char *end, const char *extension, struct mail_fate *fate)
+/* False: END had no mailbox, so its sender got a bounce. */
+static bool add_old_end(struct site_import *run, const char *end, const char *extension, struct mail_fate *fate)
 {
 	const struct bytes domain = address_split(bytes_of(end)).domain;
 	const bool is_at_host = postfix_local_domain(run, domain) != NULL;
@@ -84,22 +85,24 @@ static void add_old_end(struct site_import *run, const char *end, const char *ex
 
 	if (!is_at_host && !candidates[0]->is_in_site && map_get(run->site_domains, domain) == NULL) {
 		virtual_words_add(&fate->outside, run->arena, without_extension(run, end, extension));
-		return;
+		return true;
 	}
 	for (size_t i = 0; i < count; i++) {
 		const char *name = old_mailbox_name(candidates[i], is_at_host);
 
 		if (name != NULL) {
 			virtual_words_add(&fate->mailboxes, run->arena, bytes_of(name));
-			return;
+			return true;
 		}
 	}
+	return false;
 }
 
 static struct mail_fate old_fate(const struct comparison *c, const struct postfix_expansion *e)
 {
 	struct site_import *run = c->roost.run;
 	struct mail_fate fate = { .is_deferred = e->loops };
+	bool has_bounced = false;
 
 	for (size_t i = 0; i < e->ends.count; i++) {
 		const char *end = e->ends.at[i];
@@ -108,9 +111,11 @@ static struct mail_fate old_fate(const struct comparison *c, const struct postfi
 			fate.is_discarded = true;
 		else if (virtual_is_command_or_file(end))
 			virtual_words_add(&fate.outside, run->arena, bytes_of(end));
-		else
-			add_old_end(run, end, c->extension, &fate);
+		else if (!add_old_end(run, end, c->extension, &fate))
+			has_bounced = true;
 	}
+	if (has_bounced)
+		fate.is_discarded = false;
 	return fate;
 }
 

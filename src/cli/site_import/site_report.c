@@ -117,7 +117,7 @@ static void print_decisions(struct site_import *run)
 {
 	printer_list(run->args->out, "decisions", report_columns);
 	if (run->failures.count + run->decisions.count > 0)
-		printer_text(run->args->out, "\nThese need a decision:\n");
+		printer_text(run->args->out, "\nTo decide:\n");
 	site_report_failures(run);
 	for (size_t i = 0; i < run->decisions.count; i++) {
 		print_report_row(run, run->decisions.at[i]);

@@ -153,7 +153,7 @@ def test_differences_are_named_before_and_after(old):
     assert old.decisions(usual + "dan@% gone@%, cy@%\n")[0] == "differs 2 dan@alt.% in Postfix: cy@%; in Roost: cy@%, dan@%"
     old.roost("alias remove team@% ann@%")
     lines = old.m.roost("import-site", "--virtual", old.write("virtual", usual + "typo@% nobody@%\n"), status=1).stdout.splitlines()
-    assert lines[-5:-1] == ["Mail is forwarded to these outside domains:", "    far.example", "", "These need a decision:"] and lines[-1].startswith("FAILED")
+    assert lines[-5:-1] == ["Mail is forwarded to these outside domains:", "    far.example", "", "To decide:"] and lines[-1].startswith("FAILED")
 
 
 def test_the_old_hosts_names_mean_its_users(m, old):

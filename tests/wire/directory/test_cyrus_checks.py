@@ -119,10 +119,11 @@ def test_a_dead_master_is_replaced_and_returns_as_the_replica(pair):
     assert pair.term() == ("two", "two") and pair.kinds() == {"member_down"}
 
     pair.one.start()
-    for one, two in ("role=replica", "copy=&backlog=0"), ("role=replica&copy=next", "copy=&backlog=0"), ("role=replica&copy=next&complete", "copy=next&backlog=11"):
+    for one, two in [("role=replica", "copy=&backlog=0"), ("role=replica&copy=next", "copy=&backlog=0"),
+                     ("role=replica&copy=next&complete", "copy=other&backlog=0"), ("role=replica&copy=next&complete", "copy=next&backlog=11")]:
         pair.one.report, pair.two.report = one, "role=master&" + two
         pair.rounds(3)
-        assert pair.term() == ("two", "two") and pair.kinds() == {"member_behind"}
+        assert pair.term() == ("two", "two") and pair.kinds() == {"member_behind"} and pair.two.answer.startswith("2 master")
     pair.two.report = "role=master&copy=next&backlog=1"
     pair.until(lambda: pair.term() == ("two", "two one"), "the old master is in sync")
     assert not pair.problems()
@@ -131,9 +132,8 @@ def test_a_dead_master_is_replaced_and_returns_as_the_replica(pair):
 @pytest.mark.parametrize("one, two", [
     ("role=master&copy=first&backlog=61", "role=replica&copy=first&complete"),
     ("role=master&copy=first&backlog=0", "role=replica&copy=erased"),
-    (None, "role=replica&copy=erased"),
     ("role=master&copy=first&backlog=0", None),
-    (None, None)], ids=["behind", "erased", "erased_unnoticed", "without_keepalived", "by_hand"])
+    (None, None)], ids=["behind", "erased", "without_keepalived", "by_hand"])
 def test_an_unfit_replica_is_not_promoted(pair, one, two):
     pair.one.report, pair.two.report = one, two
     pair.rounds(6)
@@ -142,6 +142,24 @@ def test_an_unfit_replica_is_not_promoted(pair, one, two):
     pair.rounds(10)
     assert pair.term()[0] == "one" and ("no_master", "backenda") in pair.problems()
     assert pair.roost("status", "--check", status=None).returncode == 2
+
+
+def test_a_replica_that_is_erased_after_its_master_has_died_is_not_promoted(pair):
+    pair.one.stop()
+    pair.one.report = pair.two.report = None
+    pair.two.greeting = b"* BYE\r\n"
+    pair.rounds(6)
+    pair.two.report, pair.two.greeting = "role=replica&copy=erased", pair.one.greeting
+    pair.rounds(10)
+    assert pair.term() == ("one", "one two")
+
+
+def test_short_outages_do_not_add_up(pair):
+    usual = pair.one.report
+    for report, rounds in (None, 22), (usual, 3), (None, 22):
+        pair.one.report = report
+        pair.rounds(rounds)
+    assert pair.term() == ("one", "one two")
 
 
 @pytest.mark.parametrize("lacks", ["greeting", "report"])

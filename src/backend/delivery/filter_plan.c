@@ -246,6 +246,19 @@ static bool returns_message(const struct outbox_job *job)
 	return job->kind != OUTBOX_REPLY && job->text.n == 0;
 }
 
+/* The delivery's id is the same by whichever address the message has come. Without it, only the COUNT jobs of this
+ * delivery share an id. */
+static struct bytes fallback_of_job(struct filter *f, struct bytes job_id, size_t count)
+{
+	if (jobs_name_delivery(f) && f->delivery->op_id.n > 0) {
+		const struct bytes delivery = filter_hex(&f->scratch, f->delivery->op_id);
+
+		return bytes_of(
+			arena_printf(&f->scratch, XFILE_DELIVERY "%.*s.%.*s", BYTES_FMT(job_id), BYTES_FMT(delivery)));
+	}
+	return count > 1 && f->delivery != NULL ? filter_delivery_id(f) : BYTES_NONE;
+}
+
 /* However many jobs fail, the INBOX gets the message once. */
 static void plan_fallbacks(const struct planning *p)
 {
@@ -262,8 +275,7 @@ static void plan_fallbacks(const struct planning *p)
 			job->fallback = BYTES_LIT(OUTBOX_KEPT);
 		} else {
 			f->decision.may_return = true;
-			if (count > 1 && f->delivery != NULL)
-				job->fallback = filter_delivery_id(f);
+			job->fallback = fallback_of_job(f, p->job_ids[job - p->jobs], count);
 		}
 	}
 }
@@ -287,6 +299,10 @@ static void plan_outbox(const struct planning *p)
 	const struct bytes mailboxid = mailboxid_for_jobs(f);
 	struct buffer value = { 0 };
 
+	for (size_t i = 0; i < p->job_count; i++) {
+		if (p->job_ids[i].n == 0)
+			p->job_ids[i] = filter_random_id(&f->arena);
+	}
 	plan_fallbacks(p);
 	for (size_t i = 0; i < p->job_count; i++) {
 		struct outbox_job *job = &p->jobs[i];
@@ -295,8 +311,7 @@ static void plan_outbox(const struct planning *p)
 		if (job->header.n == 0 && job->text.n == 0 && f->header.n > 0)
 			job->header = mime_header_of(f->input.message);
 		outbox_job_write(&value, job);
-		at[i] = (struct attribute_change){ .name = p->job_ids[i].n > 0 ? p->job_ids[i]
-			                                                       : filter_random_id(&f->arena),
+		at[i] = (struct attribute_change){ .name = p->job_ids[i],
 			                           .value = arena_adopt(&f->arena, &value),
 			                           .is_set = true };
 	}

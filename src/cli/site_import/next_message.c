@@ -30,7 +30,7 @@ struct journey {
 	struct arena arena;
 	struct transfer *last;
 	size_t transfer_count;
-	struct map stored; /* the ids of the accounts that have the message, and the arrivals of refuse_transfer() */
+	struct map stored; /* the ids of the accounts that have the message */
 	struct mail_fate fate;
 };
 
@@ -122,13 +122,12 @@ static struct forwarding compared_forwarding(struct journey *j, const struct acc
 	return rule_pause_filter(&pause, &stored);
 }
 
-/* A user who has forwarded the message without a copy keeps it, once for each transfer that has brought it. */
+/* A user who has forwarded the message without a copy keeps it. */
 static void refuse_transfer(struct journey *j, const struct transfer *transfer)
 {
-	const char *arrival = arena_printf(&j->arena, "%s %p", transfer->user, (const void *)transfer->former);
 	struct account user;
 
-	if (map_get(&j->stored, bytes_of(transfer->user)) != NULL || map_put(&j->stored, bytes_of(arrival), j) != NULL)
+	if (map_put(&j->stored, bytes_of(transfer->user), j) != NULL)
 		return;
 	if (account_by_id(j->lookup.command.txn, bytes_of(transfer->user), &user))
 		virtual_words_add(&j->fate.mailboxes, j->run->arena, bytes_of(user.name));

@@ -17,7 +17,7 @@ from roost import Murder, wait_for
 REQUIRE = 'require ["fileinto", "copy", "imap4flags", "reject", "ereject", "include", "editheader", "envelope", "subaddress"];'
 SITE = {"before": 'if exists "X-Archive" { redirect :copy "archive@example.net"; }',
         "after": 'if exists "X-Spam" { fileinto "Junk"; } elsif exists "X-Virus" { discard; }'}
-USERS = [f"u{i}" for i in range(30)]
+USERS = [f"u{i}" for i in range(33)]
 numbers = itertools.count()
 
 
@@ -172,6 +172,18 @@ def test_jobs_that_fail_leave_one_message_in_the_inbox(m, script, expected):
     accepted(m, name)
     wait_failed(m, name, 3)
     assert flags(m, name) == [expected]
+
+
+@pytest.mark.parametrize("details, expected", [("ab", "$SieveFailed"), ("ak", "$SieveFailed"), ("ka", "")])
+def test_a_refused_redirect_leaves_one_message_by_all_routes(m, details, expected):
+    name = new_user(m, 'if envelope :detail "to" "k" { keep; } else { redirect "never@example.net"; }')
+    failures = 0
+    for queue_id in "4A1B2C3D", "5E6F7A8B":
+        for detail in details:
+            accepted(m, f"{name}+{detail}", mark="routes", header=f"Received: by mx.example.org (Postfix) id {queue_id}; 1 Jan 2027 10:00:00 +0000\r\n")
+            failures += detail != "k"
+            wait_failed(m, name, failures)
+    assert flags(m, name) == [expected] * 2
 
 
 def test_only_identical_content_is_not_redirected_again(m):

@@ -24,8 +24,8 @@ done
 exit 2"""
 STAND_INS = {
     "nft": "case $1 in list*) [ -e /run/closed ] ;; delete*) rm /run/closed ;; *'dport csync reject'*) : >/run/closed ;; *) exit 1 ;; esac",
-    "curl": CURL, "cyr_info": "cat /etc/imapd.conf", "mbpath": "echo /run/cyrus/spool",
-    "sync_client": 'echo "$*" >>/run/cyrus/sync_client.log; [ -e /run/partner ]',
+    "curl": CURL, "cyr_info": "cat /etc/imapd.conf", "mbpath": "[ ! -e /run/broken ] && echo /run/cyrus/spool",
+    "sync_client": 'echo "$*" >>/run/cyrus/sync_client.log; [ -e /run/partner ] && ! rm /run/cyrus/drop 2>/dev/null',
     "setsid": 'shift; "$@" || true',  # a job has ended when its report has
     "logger": "", "sleep": "", "sync": ""}
 
@@ -79,8 +79,12 @@ def test_the_highest_epoch_decides_and_silence_changes_no_role(member):
     assert member.report("9 master -", "10 replica -", "curl: (7) Failed to connect") == (-254, "open")
     assert member.report("", status=1) == (-254, "open")
     assert member.report("11 master -", "10 replica -") == (100, "closed")
+    (member.run / "closed").unlink()
     assert member.report("", status=1) == (0, "closed")
+    assert member.report("10 replica -", status=1) == (0, "closed")
     assert member.report("11 master -") == (100, "closed") and member.query().startswith("role=master&")
+    (member.cyrus / "roost-member/epoch").write_text("11 0\n")
+    assert member.report("1 master -") == (100, "closed")
 
 
 def test_a_former_master_admits_replication_only_after_it_has_saved(member):
@@ -92,10 +96,14 @@ def test_a_former_master_admits_replication_only_after_it_has_saved(member):
     assert member.report("2 replica -") == (-254, "closed") and member.query() == "role=replica"
 
     member.write("run/partner", "")
+    member.write("run/broken", "")
+    assert member.report("2 replica -") == member.report("2 replica -") == (-254, "closed")
+    (member.run / "broken").unlink()
+    member.write("run/cyrus/drop", "")
     assert member.report("2 replica -") == (-254, "closed")
     assert member.report("2 replica -") == (-254, "open")
     assert [path.read_text() for path in member.cyrus.glob("roost-member/saved/*/user.bob.New/*")] == ["only here"]
-    assert (member.cyrus / "sync_client.log").read_text().endswith(" -m user.bob.New\n")
+    assert (member.cyrus / "sync_client.log").read_text().count(" -m user.bob.New\n") == 2
 
 
 def test_a_replica_is_complete_only_after_a_comparison(member):

@@ -103,7 +103,7 @@ static bool learn_member_uid(struct contact_list *l, struct origin_item *member,
 /* The members may be in the batch that the caller has fetched, so their DATA must not change. */
 static bool learn_batch_of_uids(struct contact_list *l, struct origin_item *const *members, size_t count)
 {
-	struct origin_item cards[ORIGIN_FETCH_BATCH], *wanted[ORIGIN_FETCH_BATCH];
+	struct origin_item cards[ORIGIN_FETCH_BATCH], *wanted[ORIGIN_FETCH_BATCH] = { 0 };
 	struct arena a = { 0 };
 	bool ok = true;
 

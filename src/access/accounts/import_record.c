@@ -9,6 +9,9 @@
 #define SOURCE_LOCK_MEMBER "source_lock"
 #define LOGIN_FILE_MEMBER "login_file"
 #define OLD_NAME_MEMBER "imported_as"
+#define LINE_REMOVED_MEMBER "line_removed"
+#define OTHER_PASSWORD_MEMBER "other_password"
+#define ACCEPTED_DELETION_MEMBER "accepted_deletion"
 
 bool import_record_is_switched(struct registry_txn *t, const char *account_id)
 {
@@ -56,6 +59,33 @@ uint64_t import_record_login_file(const struct account *a)
 	return json_get_number(a->record, LOGIN_FILE_MEMBER);
 }
 
+bool import_record_was_line_removed(const struct account *a)
+{
+	return json_get_flag(a->record, LINE_REMOVED_MEMBER);
+}
+
+bool import_record_has_other_password(const struct account *a)
+{
+	return json_get_flag(a->record, OTHER_PASSWORD_MEMBER);
+}
+
+uint64_t import_record_accepted_deletion(const struct account *a)
+{
+	return json_get_number(a->record, ACCEPTED_DELETION_MEMBER);
+}
+
+bool import_record_has_trace(const struct account *a)
+{
+	static const char *const members[] = { SWITCHED_MEMBER, LOGIN_FILE_MEMBER,   SOURCE_LOCK_MEMBER,
+		                               OLD_NAME_MEMBER, LINE_REMOVED_MEMBER, ACCEPTED_DELETION_MEMBER };
+
+	for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
+		if (json_object_get(a->record, members[i]) != NULL)
+			return true;
+	}
+	return false;
+}
+
 void import_record_set_switched(struct registry_txn *t, const struct account *a, bool is_switched)
 {
 	registry_set_flag(account_edit(t, a), SWITCHED_MEMBER, is_switched);
@@ -90,4 +120,21 @@ void import_record_set_login_file(struct registry_txn *t, const struct account *
 void import_record_set_old_name(struct registry_txn *t, const struct account *a, const char *name)
 {
 	registry_set_text(account_edit(t, a), OLD_NAME_MEMBER, bytes_of(name));
+}
+
+/* Most lines change nothing, and must not cause a write. */
+void import_record_set_line(struct registry_txn *t, const struct account *a, bool was_removed, bool has_other_password)
+{
+	const json_t *record = registry_get(t, ACCOUNT_RECORDS, bytes_of(a->id));
+
+	if (json_get_flag(record, LINE_REMOVED_MEMBER) == was_removed &&
+	    json_get_flag(record, OTHER_PASSWORD_MEMBER) == has_other_password)
+		return;
+	registry_set_flag(account_edit(t, a), LINE_REMOVED_MEMBER, was_removed);
+	registry_set_flag(account_edit(t, a), OTHER_PASSWORD_MEMBER, has_other_password);
+}
+
+void import_record_set_accepted_deletion(struct registry_txn *t, const struct account *a, uint64_t deletion)
+{
+	registry_set_number(account_edit(t, a), ACCEPTED_DELETION_MEMBER, deletion);
 }

@@ -23,6 +23,14 @@ bool import_record_has_left_mail(const struct account *a);
 bool import_record_is_locked_by_source(const struct account *a);
 /* The number that stands for the passwd-file which had A's login last; 0 if none is known. */
 uint64_t import_record_login_file(const struct account *a);
+/* Whether that line was removed from its file, and has not been accepted since. */
+bool import_record_was_line_removed(const struct account *a);
+/* Whether A's line had another hash than Roost at the last import. */
+bool import_record_has_other_password(const struct account *a);
+/* The deletion of the leaver in whose place A is imported (import_leaver.h); 0 if there is none. */
+uint64_t import_record_accepted_deletion(const struct account *a);
+/* Whether A, which may be deleted, shows that a login or mail was imported. */
+bool import_record_has_trace(const struct account *a);
 
 /* These are for updates. */
 void import_record_set_switched(struct registry_txn *t, const struct account *a, bool is_switched);
@@ -32,5 +40,7 @@ void import_record_set_left_mail(struct registry_txn *t, const struct account *a
 void import_record_set_locked_by_source(struct registry_txn *t, const struct account *a, bool is_locked);
 void import_record_set_login_file(struct registry_txn *t, const struct account *a, uint64_t file);
 void import_record_set_old_name(struct registry_txn *t, const struct account *a, const char *name);
+void import_record_set_line(struct registry_txn *t, const struct account *a, bool was_removed, bool has_other_password);
+void import_record_set_accepted_deletion(struct registry_txn *t, const struct account *a, uint64_t deletion);
 
 #endif

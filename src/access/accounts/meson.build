@@ -33,6 +33,7 @@ layer_sources += files(
   'folder_senders.c',
   'forgetting.c',
   'group.c',
+  'import_leaver.c',
   'import_record.c',
   'guess_counts.c',
   'job_outcome.c',

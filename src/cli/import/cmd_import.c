@@ -55,7 +55,7 @@ const struct cli_command roost_import = {
 	         "TIME] [--pop3 URL] [--sieve HOST[:PORT] | --no-sieve] [--dav URL [--dav-user NAME] "
 	         "[--dav-password-file FILE]] "
 	         "[--check | --switch [--force] | --switch-back] [--mirror] [--emptied FOLDER]... "
-	         "[--recopy] [--state DIR] [-C FILE | --murder DIR]\n"
+	         "[--recopy] [--accept-user USER]... [--state DIR] [-C FILE | --murder DIR]\n"
 	         "(--maildir DIR | --mbox PATH [--folder NAME]) ([USER...] [--users FILE] | --shared NAME) "
 	         "[OPTION...]",
 	.description = "Copies folders, messages, flags and subscriptions. From an IMAP server it also copies access "
@@ -139,6 +139,9 @@ const struct cli_command roost_import = {
 		{ .name = "--recopy", .excludes = "--check",
 		  .help = "For switched users, also copy the mail that the state does not list any more, although "
 		          "they may have deleted it in Roost." },
+		{ .name = "--accept-user", .value = "USER", .flags = OPTION_REPEATS,
+		  .help = "Import this user, named as at the source, although they were deleted in Roost. The account that "
+		          "has the name now gets the mail." },
 		{ .name = "--state", .value = "DIR", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "Record in DIR what has been imported. The default is `~/.roost-import`." },
 		OPTION_CLUSTER),

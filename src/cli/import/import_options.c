@@ -168,6 +168,19 @@ static bool select_named_accounts(struct import_job *j, const struct args *a, st
 	return ok;
 }
 
+static bool accept_named_accounts(struct import_job *j, const struct args *a, struct fault *why)
+{
+	size_t position = 0;
+
+	for (const char *name; (name = args_next(a, "--accept-user", &position)) != NULL;) {
+		if (map_get(&j->new_names, bytes_of(name)) == NULL)
+			return fault_set(why, FAULT_CLIENT, "--accept-user: no user's old name is %s", name);
+		for (size_t i = 0; i < j->account_count; i++)
+			j->accounts[i].is_accepted |= strcmp(j->accounts[i].old_name, name) == 0;
+	}
+	return true;
+}
+
 bool import_options_read(struct import_job *j, const struct args *a, struct fault *why)
 {
 	bool ok;
@@ -181,6 +194,8 @@ bool import_options_read(struct import_job *j, const struct args *a, struct faul
 		             : fault_set(why, FAULT_CLIENT, "a name with spaces belongs in the file of --users");
 	}
 	if (!ok || !import_accounts_read(j, why) || !select_named_accounts(j, a, why))
+		return false;
+	if (!accept_named_accounts(j, a, why))
 		return false;
 	if (args_has(a, "--emptied") && j->account_count > 1)
 		return fault_set(why, FAULT_CLIENT, "--emptied applies to a single user: select one with --only");

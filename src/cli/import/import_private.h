@@ -55,6 +55,7 @@ struct import_account {
 	bool reads_others;          /* the source lists shared or other users' folders for the user */
 	bool has_active_script;     /* in Roost */
 	bool has_known_mail;        /* the source still has mail of an earlier run */
+	bool is_accepted;           /* --accept-user names it */
 	bool is_switched, is_complete;
 	size_t folder_count;            /* of their own */
 	uint64_t counts[IMPORT_COUNTS]; /* of the steps so far */
@@ -169,14 +170,16 @@ struct import_user {
 	struct arena arena;                 /* all texts below, and the values of the maps */
 	struct fault why;
 	const char *name, *inbox, *server, *state;
-	bool is_shared;           /* it is a shared folder or tree, which the administrator imports */
-	bool is_in_roost;         /* the directory had the INBOX when the run began */
-	bool has_own_mail;        /* the INBOX has mail that is only here */
-	bool lacks_login;         /* the cluster has no password for the user, nor a link to LDAP or SQL */
-	bool is_locked_by_source; /* `roost user import-logins` has disabled the account */
-	bool needs_record;        /* the account lacks the name at this source, or that the source serves it */
-	bool had_left_mail;       /* import_record_has_left_mail() */
-	bool is_switched_back;    /* by this run */
+	bool is_shared;             /* it is a shared folder or tree, which the administrator imports */
+	bool is_in_roost;           /* the directory had the INBOX when the run began */
+	bool has_own_mail;          /* the INBOX has mail that is only here */
+	bool lacks_login;           /* the cluster has no password for the user, nor a link to LDAP or SQL */
+	bool is_locked_by_source;   /* `roost user import-logins` has disabled the account */
+	bool has_other_password;    /* import_record_has_other_password() */
+	uint64_t accepted_deletion; /* for import_record_set_accepted_deletion(); 0: nothing is to be recorded */
+	bool needs_record;          /* the account lacks the name at this source, or that the source serves it */
+	bool had_left_mail;         /* import_record_has_left_mail() */
+	bool is_switched_back;      /* by this run */
 	int64_t began_s;
 	bool is_switched;              /* Roost serves the user, so the import only adds */
 	bool lacks_state;              /* Roost may have imported from this source before, and nothing is held back */
@@ -528,6 +531,8 @@ bool import_ledger_add(struct import_pass *p, const struct import_body *bodies, 
 /* import_rename.c. Before anything is written: fail if the user of the last run has another name now, and fetch the
  * state of a user who had another name then. */
 bool import_rename_follow(struct import_user *u);
+/* After that: fail if the mail at the source may be another person's than the account (import_leaver.h). */
+bool import_rename_check_person(struct import_user *u);
 /* Record the INBOX in the state. Its first push changes its MAILBOXID, so call this after that. */
 bool import_rename_remember(struct import_user *u);
 /* Report if the user is new, but their source has been imported under another name. */

@@ -4,6 +4,7 @@
 
 #include "import_private.h"
 
+#include "import_leaver.h"
 #include "import_record.h"
 #include "registry_remote.h"
 #include "standby_list.h"
@@ -180,6 +181,80 @@ bool import_rename_follow(struct import_user *u)
 	}
 	return strcmp(id, last.id) != 0 || strcmp(last.inbox, u->inbox) == 0 ||
 	       (move_folder_names(u, last.inbox) && import_owner_save(u, id));
+}
+
+struct person_check {
+	struct import_user *user;
+	enum leaver_doubt doubt;
+	struct import_leaver leaver;
+	bool has_same_source; /* the account was imported from this name before */
+	bool has_other_line;  /* `roost user import-logins` holds back a line that has returned */
+};
+
+static bool read_person_facts(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct person_check *c = arg;
+	const struct import_user *u = c->user;
+	struct account a;
+	const bool exists = account_by_name(t, u->job->config, bytes_of(u->name), &a);
+
+	if (exists) {
+		c->has_same_source = strcmp(import_record_old_name(&a), u->account->old_name) == 0;
+		c->has_other_line = import_record_was_line_removed(&a) && import_record_has_other_password(&a);
+	}
+	c->leaver = import_leaver_find(t, bytes_of(u->inbox), exists ? &a : NULL, c->doubt);
+	return !registry_has_failed(t, why);
+}
+
+/* IS_KNOWN: the state describes the present INBOX. */
+static bool judge_person(struct import_user *u, const struct person_check *c, bool is_known)
+{
+	const char *name = import_choices_quote(&u->arena, u->account->old_name);
+
+	if (c->has_other_line && !u->is_switched)
+		return fault_set(
+			&u->why, FAULT_CLIENT,
+			"the login has returned with another password, and may be another person's: follow the advice of `roost user import-logins`");
+	if (is_known || c->has_same_source || u->account->is_accepted)
+		return true;
+	if (c->leaver.verdict == LEAVER_GONE)
+		return fault_set(
+			&u->why, FAULT_CLIENT,
+			"was deleted in Roost: remove the user from the list, or bring them back with --accept-user %s",
+			name);
+	/* A new INBOX may not have its account yet. */
+	if (c->leaver.verdict == LEAVER_SUCCEEDED || (c->leaver.verdict == LEAVER_FRESH_START && u->is_in_roost))
+		return fault_set(
+			&u->why, FAULT_CLIENT,
+			"the imported user was deleted in Roost, and another account has the name: remove the user from the list, or add --accept-user %s if this mail belongs to that account",
+			name);
+	if (c->leaver.verdict == LEAVER_FRESH_START && u->accepted_deletion == 0)
+		import_note(u, NULL, "was deleted in Roost before their switch, and is imported from the start");
+	return true;
+}
+
+bool import_rename_check_person(struct import_user *u)
+{
+	struct person_check c = { .user = u };
+	struct import_owner last;
+	const char *id;
+	bool is_known, is_old;
+
+	/* A comparison copies nothing. */
+	if (u->is_shared || u->job->out != NULL)
+		return true;
+	if (!read_inbox_id(u, &id) || !import_owner_load(u, &last))
+		return false;
+	is_known = id != NULL && strcmp(id, last.id) == 0;
+	c.doubt = last.id[0] != '\0' && !is_known ? LEAVER_ANY : LEAVER_TRACED;
+	if (!registry_remote_if_kept(u->job->config, read_person_facts, &c, &is_old, &u->why))
+		return fault_context(&u->why, "cannot find out whether the user was deleted");
+	if (!judge_person(u, &c, is_known))
+		return false;
+	u->accepted_deletion = c.leaver.deletion;
+	/* Another attempt of this run may find the INBOX that this one creates. */
+	u->account->is_accepted = true;
+	return true;
 }
 
 bool import_rename_remember(struct import_user *u)

@@ -42,6 +42,7 @@ static bool read_switch_facts(void *arg, struct registry_txn *t, struct fault *w
 	u->is_switched = import_record_has_switch(&a);
 	u->lacks_login = lacks_cluster_login(t, &a);
 	u->is_locked_by_source = import_record_is_locked_by_source(&a);
+	u->has_other_password = import_record_has_other_password(&a);
 	u->had_left_mail = import_record_has_left_mail(&a);
 	if (strcmp(import_record_old_name(&a), u->account->old_name) == 0)
 		u->needs_record &= !u->is_switched && import_record_source_since(&a) == 0;
@@ -81,6 +82,17 @@ static bool write_source_facts(void *arg, struct registry_txn *t, struct fault *
 	}
 	if (!u->job->source->has_keys)
 		import_record_set_old_name(t, &a, u->account->old_name);
+	return true;
+}
+
+static bool write_accepted_deletion(void *arg, struct registry_txn *t, struct fault *why)
+{
+	const struct import_user *u = arg;
+	struct account a;
+
+	if (!registry_remote_account(t, u->job->config, u->account->new_name, &a, why))
+		return false;
+	import_record_set_accepted_deletion(t, &a, u->accepted_deletion);
 	return true;
 }
 
@@ -171,6 +183,8 @@ bool import_switch_note_name(struct import_user *u)
 		import_decision(
 			u, NULL,
 			"has gone back without some mail in Roost's INBOX: move it to the old server, and import again");
+	if (u->accepted_deletion != 0 && !registry_remote_try(u->job->config, write_accepted_deletion, u, &u->why))
+		return false;
 	if (!u->needs_record && has_left_mail(u) == u->had_left_mail)
 		return true;
 	return registry_remote_try(u->job->config, write_source_facts, u, &u->why);
@@ -216,6 +230,10 @@ void import_switch_warn_of_login(const struct import_user *u)
 		import_decision(
 			u, NULL,
 			"is disabled, as at the source, so Roost pauses their forwarding and replies: to forward their mail, run `roost user forward`");
+	if (u->has_other_password)
+		import_decision(
+			u, NULL,
+			"warning: has a password that was set in Roost, so that of the source may fail after the switch: tell the user, or set the old one with `roost user passwd`");
 	if (!u->lacks_login)
 		return;
 	if (!cannot_log_in(u))

@@ -91,7 +91,9 @@ static bool retire_folders(struct import_user *u)
 
 static bool connect_to_backend(struct import_user *u)
 {
-	if (!import_target_find(u) || (!u->is_checking && !import_rename_follow(u)) || !import_target_login(u))
+	if (!import_target_find(u) || (!u->is_checking && !import_rename_follow(u)))
+		return false;
+	if (!import_rename_check_person(u) || !import_target_login(u))
 		return false;
 	u->folders[0].internal = u->inbox;
 	u->folders[0].target = u->is_shared ? import_names_external(u, u->inbox, true) : "INBOX";

@@ -11,6 +11,7 @@
 #include "daemon_features.h"
 #include "domain.h"
 #include "import_record.h"
+#include "login_leavers.h"
 #include "login_locks.h"
 #include "password_hash.h"
 #include "registry_remote.h"
@@ -22,13 +23,6 @@
 #include "user_logins.h"
 #include "user_name.h"
 
-/* A password in plain text gets a new salt in each run, so its hashes cannot be compared. */
-static bool has_same_password(const struct file_login *l, struct bytes stored)
-{
-	return l->password.n > 0 ? password_hash_verify(stored, l->password, NULL) == PASSWORD_RIGHT
-	                         : bytes_equal(stored, l->hash);
-}
-
 /* A has a password, and L is from a passwd-file. An equal hash can only have come from the same source, even if
  * another command or an earlier release has stored it. */
 static enum file_login_outcome follow_passwd_file(const struct file_login *l, struct registry_txn *t,
@@ -39,7 +33,7 @@ static enum file_login_outcome follow_passwd_file(const struct file_login *l, st
 
 	if (!is_switched && bytes_equal(stored, l->hash) && !account_login_follows_source(t, a))
 		account_set_source_login(t, a, l->hash);
-	if (has_same_password(l, stored))
+	if (login_file_has_password(l, stored))
 		return LOGIN_KEPT;
 	if (is_switched)
 		return LOGIN_SWITCHED;
@@ -65,6 +59,28 @@ static enum file_login_outcome import_password(const struct file_login *l, struc
 	return LOGIN_IMPORTED;
 }
 
+/* A is the account of L's name, or NULL. */
+static bool skip_other_person(struct file_login *l, struct registry_txn *t, const struct account *a)
+{
+	const enum file_login_outcome outcome = login_leavers_judge(l, t, a);
+
+	if (outcome == LOGIN_PENDING)
+		return false;
+	l->outcome = outcome;
+	if (outcome == LOGIN_RETURNED)
+		import_record_set_line(t, a, true, true);
+	return true;
+}
+
+static void record_passwd_line(struct file_login *l, struct registry_txn *t, const struct account *a)
+{
+	login_locks_follow(l, t, a);
+	import_record_set_line(t, a, false, l->outcome == LOGIN_SET_IN_ROOST);
+	/* A line that an earlier release has given to the account proves nothing. */
+	if (l->leaver.deletion != 0 && (l->former_file == 0 || l->is_accepted))
+		import_record_set_accepted_deletion(t, a, l->leaver.deletion);
+}
+
 static bool import_login(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct file_login *l = arg;
@@ -76,6 +92,7 @@ static bool import_login(void *arg, struct registry_txn *t, struct fault *why)
 	const bool had_domain = domain.n == 0 || domain_exists(t, domain);
 	struct account a;
 	struct fault problem;
+	bool exists;
 
 	l->outcome = LOGIN_KEPT;
 	l->access = ACCESS_UNCHANGED;
@@ -85,11 +102,14 @@ static bool import_login(void *arg, struct registry_txn *t, struct fault *why)
 	/* Its account may have been renamed or deleted since, and the name may be somebody else's. */
 	if (has_key && account_is_imported(t, config, l->name, stored_key))
 		return true;
-	if (l->needs_account && !login_account_find(t, config, l->name, &a)) {
+	exists = login_account_find(t, config, l->name, &a);
+	if (skip_other_person(l, t, exists ? &a : NULL))
+		return true;
+	if (l->needs_account && !exists) {
 		login_file_fail(l, "the login is locked and has no hash, like that of a system account");
 		return true;
 	}
-	if ((!login_account_find(t, config, l->name, &a) && !strict_check_name(t, config, l->name, &problem)) ||
+	if ((!exists && !strict_check_name(t, config, l->name, &problem)) ||
 	    !login_account_make(t, config, l->name, &a, &problem)) {
 		login_file_fail(l, problem.what);
 		return true;
@@ -102,7 +122,7 @@ static bool import_login(void *arg, struct registry_txn *t, struct fault *why)
 	if (has_key)
 		account_note_imported(t, config, l->name, stored_key);
 	else
-		login_locks_follow(l, t, &a);
+		record_passwd_line(l, t, &a);
 	return true;
 }
 
@@ -182,6 +202,22 @@ static void report_access(const struct login_file *f, const struct file_login *l
 	             l->lock != NULL ? l->lock : "");
 }
 
+static void advise_on_skipped_line(const struct file_login *l, struct printer *out)
+{
+	if (l->outcome == LOGIN_DELETED)
+		printer_text(out, "  Remove the line. To bring the user back, add `--accept-user %.*s`.\n",
+		             BYTES_FMT(l->name));
+	if (l->outcome == LOGIN_SUCCEEDED)
+		printer_text(out, "  Remove the line. If it belongs to the present user, add `--accept-user %.*s`.\n",
+		             BYTES_FMT(l->name));
+	if (l->outcome == LOGIN_RETURNED)
+		printer_text(
+			out,
+			"  If it is the same person, enable them with this password: add `--accept-user %.*s`.\n"
+			"  If it is another person, first run `roost user delete %.*s`, or they would get the old mail.\n",
+			BYTES_FMT(l->name), BYTES_FMT(l->name));
+}
+
 /* These names are those of accounts, so they are no passwords. */
 static void report_notes(const struct login_file *f, struct printer *out)
 {
@@ -196,6 +232,11 @@ static void report_notes(const struct login_file *f, struct printer *out)
 		                         "has another hash in Roost, which is kept because it was set there" },
 		[LOGIN_SWITCHED] = { "switched",
 		                     "has another hash in Roost, which is kept because the user is switched" },
+		[LOGIN_DELETED] = { "deleted", "is skipped, because the user was deleted in Roost" },
+		[LOGIN_SUCCEEDED] = { "other_account",
+		                      "is skipped, because the imported user was deleted in Roost, and another account has the name" },
+		[LOGIN_RETURNED] = { "returned",
+		                     "is skipped, because the line was removed, and is back with another password" },
 		[LOGIN_PRIVILEGED] = { "privileged", "is skipped, because the name is privileged in Roost" },
 	};
 
@@ -204,10 +245,17 @@ static void report_notes(const struct login_file *f, struct printer *out)
 		const struct file_login *l = f->logins[i];
 
 		report_access(f, l, out);
+		if (l->outcome == LOGIN_IMPORTED && l->leaver.verdict == LEAVER_FRESH_START) {
+			PRINTER_ROW(out, cell_number(l->line), cell_text(l->name), cell_str("imported_again"));
+			printer_text(out,
+			             "%s:%u: %.*s was deleted in Roost before their switch, and has a new account\n",
+			             f->path, l->line, BYTES_FMT(l->name));
+		}
 		if (notes[l->outcome].result == NULL)
 			continue;
 		PRINTER_ROW(out, cell_number(l->line), cell_text(l->name), cell_str(notes[l->outcome].result));
 		printer_text(out, "%s:%u: %.*s %s\n", f->path, l->line, BYTES_FMT(l->name), notes[l->outcome].text);
+		advise_on_skipped_line(l, out);
 		if (l->outcome == LOGIN_PRIVILEGED && !l->is_of_users_file)
 			printer_text(
 				out,
@@ -243,11 +291,12 @@ static size_t count_disabled(const struct login_file *f, const struct missing_lo
 static int report(const struct login_file *f, const struct missing_logins *missing, struct printer *out)
 {
 	const size_t disabled = count_disabled(f, missing);
-	size_t counts[LOGIN_OUTCOMES] = { 0 }, kept;
+	size_t counts[LOGIN_OUTCOMES] = { 0 }, kept, held;
 
 	for (size_t i = 0; i < f->count; i++)
 		counts[f->logins[i]->outcome]++;
 	kept = counts[LOGIN_KEPT] + counts[LOGIN_SET_IN_ROOST] + counts[LOGIN_SWITCHED];
+	held = counts[LOGIN_DELETED] + counts[LOGIN_SUCCEEDED] + counts[LOGIN_RETURNED];
 	report_problems(f, out);
 	report_notes(f, out);
 	login_locks_report_missing(f, missing, out);
@@ -268,6 +317,8 @@ static int report(const struct login_file *f, const struct missing_logins *missi
 	printer_text(out, "%zu already in the cluster, %zu privileged and skipped, ", kept, counts[LOGIN_PRIVILEGED]);
 	if (counts[LOGIN_EXTERNAL] > 0)
 		printer_text(out, "%zu in LDAP or SQL and skipped, ", counts[LOGIN_EXTERNAL]);
+	if (held > 0)
+		printer_text(out, "%zu held back, ", held);
 	printer_text(out, "%zu failed\n", counts[LOGIN_FAILED]);
 	scram_warning_print(f->cluster, count_hashes_without_scram(f));
 	return counts[LOGIN_FAILED] > 0;
@@ -284,12 +335,15 @@ static bool read_and_import(const struct args *a, struct login_file *f, struct m
 		if (!login_file_rename(f, pair, why))
 			return false;
 	}
+	position = 0;
+	for (const char *name; (name = args_next(a, "--accept-user", &position)) != NULL;)
+		login_file_accept(f, name);
 	if (args_has(a, "--deny") && !login_file_deny(f, args_text(a, "--deny"), why))
 		return false;
 	if (!login_file_read(f, why) || (r = registry_remote_open(a->config, NULL, why)) == NULL)
 		return false;
 	refuse_unknown_hashes(f);
-	ok = import_all(f, r, why) && login_locks_find_missing(f, r, missing, why);
+	ok = login_leavers_find(f, r, why) && import_all(f, r, why) && login_locks_find_missing(f, r, missing, why);
 	if (count_disabled(f, missing) > 0)
 		confirmation_begin(CONFIRM_REVOCATION);
 	registry_remote_close(&r);
@@ -350,6 +404,8 @@ const struct cli_command roost_user_import_logins = {
 		  .help = "Also lock the users in FILE, which is that of a `passdb` with `deny = yes`." },
 		{ .name = "--allow-removals", .excludes = "--user",
 		  .help = "Disable the users whose lines are missing, even if the file seems incomplete." },
+		{ .name = "--accept-user", .value = "NAME", .flags = OPTION_REPEATS,
+		  .help = "Import this line although the user was deleted in Roost, or it has returned with another password." },
 		{ .name = "--user", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "Import only the login of this user." },
 		OPTION_JSON, OPTION_CLUSTER),

@@ -28,6 +28,13 @@ void login_file_fail(struct file_login *l, const char *problem)
 	l->problem = arena_str(&l->file->arena, bytes_of(problem));
 }
 
+/* A password in plain text gets a new salt in each run, so its hashes cannot be compared. */
+bool login_file_has_password(const struct file_login *l, struct bytes stored)
+{
+	return l->password.n > 0 ? password_hash_verify(stored, l->password, NULL) == PASSWORD_RIGHT
+	                         : bytes_equal(stored, l->hash);
+}
+
 static struct bytes spelled_login(struct login_file *f, struct bytes name)
 {
 	struct buffer spelled = { 0 };
@@ -46,6 +53,11 @@ bool login_file_rename(struct login_file *f, const char *pair, struct fault *why
 	f->unused_names++;
 	return map_put(&f->new_names, spelled_login(f, old), arena_str(&f->arena, name)) == NULL ||
 	       fault_set(why, FAULT_CLIENT, "--rename names %.*s twice", BYTES_FMT(old));
+}
+
+void login_file_accept(struct login_file *f, const char *name)
+{
+	(void)map_put(&f->accepted, spelled_login(f, bytes_of(name)), f);
 }
 
 static bool is_privileged(const struct login_file *f, struct bytes name)
@@ -165,7 +177,8 @@ static bool read_hash(struct login_file *f, struct file_login *l, struct bytes r
 	if (!l->is_of_users_file && has_default_scheme(f, text))
 		buffer_addf(&given, "{%s}", f->default_scheme);
 	buffer_add(&given, text);
-	ok = (text.n > 0 || fault_set(why, FAULT_CLIENT, "the line is not NAME:HASH")) &&
+	ok = (text.n > 0 ||
+	      fault_set(why, FAULT_CLIENT, "the password is empty, and Roost has no login without one")) &&
 	     (l->is_of_users_file || check_unrestricted(rest, why)) &&
 	     password_hash_plain_text(buffer_bytes(&given), &password, why) &&
 	     password_hash_import(f->config, buffer_bytes(&given), &stored, why);
@@ -191,6 +204,7 @@ static void check_unique(struct login_file *f, struct file_login *l)
 static void add_line(struct login_file *f, struct bytes line, unsigned number)
 {
 	struct file_login *l = arena_alloc(&f->arena, sizeof(*l));
+	const bool has_colon = bytes_find(line, ':') < line.n;
 	const struct bytes name = typed_trim(bytes_cut(&line, ':')), spelled = spelled_login(f, name);
 	const char *new_name = map_get(&f->new_names, spelled);
 	struct fault why;
@@ -201,6 +215,9 @@ static void add_line(struct login_file *f, struct bytes line, unsigned number)
 	*l = (struct file_login){ .file = f,
 		                  .name = new_name != NULL ? bytes_of(new_name) : arena_copy(&f->arena, name),
 		                  .line = number };
+	if (f->accepted.n > 0)
+		l->is_accepted = map_get(&f->accepted, spelled) != NULL ||
+		                 map_get(&f->accepted, spelled_login(f, l->name)) != NULL;
 	if (map_get(&f->denied, spelled) != NULL)
 		l->lock = "--deny names the user";
 	l->is_of_users_file = l->lock == NULL && bytes_starts(typed_trim(line), BYTES_LIT("SCRAM-SHA-256$"));
@@ -212,6 +229,8 @@ static void add_line(struct login_file *f, struct bytes line, unsigned number)
 	}
 	if (l->name.n == 0 || l->name.n > USERS_NAME_MAX)
 		login_file_fail(l, "the name is empty or too long");
+	else if (!has_colon && l->lock == NULL)
+		login_file_fail(l, "the line is not NAME:HASH");
 	else if (!read_hash(f, l, line, &why))
 		login_file_fail(l, why.what);
 	check_unique(f, l);
@@ -271,5 +290,6 @@ void login_file_fini(struct login_file *f)
 	map_fini(&f->by_user);
 	map_fini(&f->new_names);
 	map_fini(&f->denied);
+	map_fini(&f->accepted);
 	arena_fini(&f->arena);
 }

@@ -17,6 +17,7 @@ struct missing_login {
 	const char *id, *name;
 	uint64_t file; /* that had the login */
 	bool has_bad_line, is_disabled;
+	bool was_disabled; /* before this import, so it is only marked, and not reported */
 };
 
 struct missing_search {
@@ -86,7 +87,7 @@ static bool examine_for_missing_line(void *arg, struct bytes id, const json_t *r
 	account_from_record("", record, &a);
 	if (map_get_u64(&s->files, import_record_login_file(&a)) == NULL || map_get(&s->present, id) != NULL)
 		return true;
-	if (a.state == ACCOUNT_DELETED || import_record_has_switch(&a) || json_get_flag(record, "disabled"))
+	if (a.state == ACCOUNT_DELETED || import_record_has_switch(&a))
 		return true;
 	line = find_line_of(s->file, a.name);
 	if (line != NULL && line->outcome != LOGIN_FAILED)
@@ -95,7 +96,8 @@ static bool examine_for_missing_line(void *arg, struct bytes id, const json_t *r
 	*one = (struct missing_login){ .id = arena_str(arena, id),
 		                       .name = arena_str(arena, bytes_of(a.name)),
 		                       .file = import_record_login_file(&a),
-		                       .has_bad_line = line != NULL };
+		                       .has_bad_line = line != NULL,
+		                       .was_disabled = json_get_flag(record, "disabled") };
 	m->at = arena_grow(arena, m->at, m->count, &m->capacity, sizeof(one));
 	m->at[m->count++] = one;
 	return true;
@@ -121,6 +123,7 @@ static bool disable_missing_login(void *arg, struct registry_txn *t, struct faul
 		return true;
 	one->is_disabled = disable_for_source(t, &a);
 	import_record_set_login_file(t, &a, 0);
+	import_record_set_line(t, &a, true, false);
 	return true;
 }
 
@@ -135,7 +138,7 @@ static bool seems_incomplete(const struct login_file *f, const struct missing_lo
 	size_t lost = 0, kept = 0;
 
 	for (size_t i = 0; i < m->count; i++)
-		lost += is_line_removed(f, m->at[i]);
+		lost += is_line_removed(f, m->at[i]) && !m->at[i]->was_disabled;
 	for (size_t i = 0; i < f->count; i++)
 		kept += f->logins[i]->former_file == f->number;
 	if (kept == 0 || f->lacks_last_line_break)
@@ -192,6 +195,8 @@ void login_locks_report_missing(const struct login_file *f, const struct missing
 	for (size_t i = 0; i < m->count; i++) {
 		const struct missing_login *one = m->at[i];
 
+		if (one->was_disabled)
+			continue;
 		PRINTER_ROW(out, cell_str(one->name), cell_bool(one->is_disabled));
 		if (one->is_disabled)
 			printer_text(out, "%s: %s is no longer in the file, and is disabled\n", f->path, one->name);

@@ -28,6 +28,7 @@ layer_sources += files(
   'cmd_user_switch.c',
   'last_logins.c',
   'login_file.c',
+  'login_leavers.c',
   'login_locks.c',
   'new_users.c',
   'new_users_csv.c',

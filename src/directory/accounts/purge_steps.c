@@ -193,10 +193,12 @@ static const struct registry_rules *find_purge_step(uint64_t position)
 	return NULL;
 }
 
-/* A field that is not listed here is removed, so a new one cannot be forgotten. */
+/* A field that is not listed here is removed, so a new one cannot be forgotten. The last three keep an import from
+ * undoing the deletion (import_leaver.h). */
 static void strip_account(struct registry_txn *t, struct account *a)
 {
-	static const char kept[] = "name state server partition generation created disabled room hidden";
+	static const char kept[] = "name state server partition generation created disabled room hidden "
+	                           "switched login_file line_removed";
 	json_t *record = account_edit(t, a), *value;
 	const char *field;
 	void *next;

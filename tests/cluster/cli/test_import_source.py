@@ -1,6 +1,7 @@
 """Until a user's switch, the old server decides about their login, and the status names mail that they cannot see."""
 import contextlib
 import itertools
+import shutil
 import smtplib
 
 import pytest
@@ -178,3 +179,75 @@ def test_a_user_who_could_not_log_in_is_not_switched(move, m):
     move.copy(eve)
     wait_for(lambda: "unless LDAP" in move.copy(eve, "--check"), f"{other.name} has published its sources")
     assert "is switched" in move.copy(eve, "--switch")
+
+
+def results(report):
+    return [note["result"] for note in report["notes"]]
+
+
+@pytest.mark.parametrize("how", ["switched", "unswitched", "purged"])
+def test_the_next_user_of_a_name_gets_nothing_of_the_leavers(move, m, how):
+    [bob] = move.names("bob")
+    move.logins({bob: "HASH"})
+    move.copy(bob, *["--switch"] * (how != "unswitched"))
+    m.roost("user", "delete", bob, *["--purge"] * (how == "purged"))
+    m.roost("user", "create", bob, "--no-password")
+    assert results(move.logins({bob: "HASH"})) == ["other_account"] and not move.logs_in(bob)
+    assert "another account has the name" in move.copy(bob, "--check", status=1)
+    assert f"--accept-user {bob}" in move.copy(bob, status=1).replace("'", "")
+    shutil.rmtree(move.path / "state")
+    assert "another account has the name" in move.copy(bob, status=1)
+    assert "2 copied" in move.copy(bob, "--accept-user", bob)
+    assert move.logins({bob: "HASH"})["imported"] == 1 and "0 copied" in move.copy(bob)
+
+
+def test_the_deletion_of_a_switched_user_holds(move, m):
+    [cy] = move.names("cy")
+    move.logins({cy: "HASH"})
+    move.copy(cy, "--switch")
+    m.roost("user", "delete", cy)
+    assert results(move.logins({cy: "HASH"})) == ["deleted"] and not move.logs_in(cy)
+    assert "was deleted in Roost" in move.copy(cy, status=1)
+    assert move.logins({cy: "HASH"}, "--accept-user", cy)["imported"] == 1
+    assert "2 copied" in move.copy(cy) and move.logs_in(cy)
+
+
+def test_an_unswitched_user_can_start_afresh(move, m):
+    [ann] = move.names("ann")
+    move.logins({ann: "HASH"})
+    move.copy(ann)
+    m.roost("user", "delete", ann)
+    assert results(move.logins({ann: "HASH"})) == ["imported_again"] and "2 copied" in move.copy(ann)
+    m.roost("user", "delete", ann)
+    assert "2 copied" in move.copy(ann) and move.logins({ann: "HASH"})["imported"] == 1
+
+
+@pytest.mark.parametrize("last_line", ["HASH", "!HASH"])
+def test_a_line_that_returns_with_another_password_is_held_back(move, m, last_line):
+    ann, same, other = move.names("ann same other")
+    move.logins(dict.fromkeys((ann, same, other), "HASH"))
+    move.copy(other)
+    move.logins({ann: "HASH", same: last_line, other: last_line})
+    move.logins({ann: "HASH"})
+    lines = dict.fromkeys((ann, same, other), "{PLAIN}the next one")
+    assert results(move.logins(lines)) == ["updated", "returned", "returned"]
+    assert results(move.logins(lines)) == ["returned", "returned"]
+    assert move.disabled() == [other, same] and "may be another person's" in move.copy(other, status=1)
+    m.roost("user", "delete", other)
+    assert results(move.logins(lines, "--accept-user", same)) == ["enabled", "updated", "imported_again"]
+    move.old.users[other] = {"INBOX": Folder({}, validity=90)}
+    move.copy(other)
+    with m.imap(other, "the next one", m.front, "INBOX") as c:
+        assert c.search(None, "ALL")[1] == [b""] and move.logs_in(same, "the next one")
+
+
+def test_the_switch_names_a_password_that_was_set_in_roost(move, m):
+    fred, ann = move.names("fred ann")
+    m.create_account(fred)
+    assert results(move.logins({fred: "HASH", ann: "HASH"})) == ["set_in_roost"]
+    assert "may fail after the switch" in move.copy(fred, "--switch")
+    assert "may fail" not in move.copy(ann, "--switch")
+
+
+def test_an_empty_password_is_named(move):
+    assert "the password is empty" in move.logins({"empty": ":1000:1000"}, status=1)["problems"][0]["why"]

@@ -107,16 +107,17 @@ static bool was_forwarded_by(const struct transfer *transfer, const char *user)
 	return false;
 }
 
-/* The old site's entry for a switched user is removed, because Roost forwards their mail from then on. */
+/* The old site's entry for a switched user is removed or leads only to them, because Roost forwards their mail. */
 static struct forwarding compared_forwarding(struct journey *j, const struct account *user)
 {
 	struct registry_txn *t = j->lookup.command.txn;
 	const struct forwarding stored = forwarding_from_record(registry_peek(t, RULES_RECORDS, bytes_of(user->id)));
+	const struct site_item *entry = map_get(j->run->forwarders, bytes_of(user->id));
 	struct rule_pause pause;
 
 	if (stored.count == 0)
 		return stored;
-	if (map_get(j->run->forwarders, bytes_of(user->id)) == NULL && import_record_is_switched(t, user->id))
+	if ((entry == NULL || entry->wanted.n == 0) && import_record_is_switched(t, user->id))
 		return (struct forwarding){ 0 };
 	pause = rule_pause_of(t, user);
 	return rule_pause_filter(&pause, &stored);

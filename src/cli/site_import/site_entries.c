@@ -13,8 +13,6 @@
 #include "site_rules.h"
 #include "site_targets.h"
 
-#define FORWARDING_ALIAS ".forwarding" /* follows the user's name */
-
 struct entry_import {
 	struct site_import *run;
 	struct site_list owners; /* struct entry_address, each with its entry */

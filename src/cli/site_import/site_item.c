@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "account_rules.h"
+#include "address.h"
 #include "import_record.h"
 
 #define MAX_ITEM_STEPS 3 /* updates for one item */
@@ -73,12 +75,33 @@ static const char *source_id(const struct site_item *item)
 	return item->origin.source != NULL ? item->origin.source->id : "";
 }
 
+/* Whether a switched user forwards to the alias ITEM, which was made for that. */
+static bool serves_switched_user(const struct site_item *item, struct registry_txn *t)
+{
+	const struct bytes name = bytes_of(item->name), local = address_split(name).local;
+	const struct bytes suffix = BYTES_LIT(FORWARDING_ALIAS);
+	struct buffer address = { 0 };
+	struct account user;
+
+	if (item->kind->is_of_account || !bytes_ends(local, suffix))
+		return false;
+	buffer_add(&address, bytes_sub(local, 0, local.n - suffix.n));
+	buffer_add(&address, bytes_from(name, local.n));
+	if (!address_account(t, item->run->config, bytes_of(registry_adopt(t, &address)), &user))
+		return false;
+	if (!import_record_has_switch(&user))
+		return false;
+	return forwarding_from_record(registry_get(t, RULES_RECORDS, bytes_of(user.id))).count > 0;
+}
+
 /* NULL: the source decides. */
 static const char *reason_to_keep(const struct site_item *item, struct registry_txn *t, const char *present,
                                   const char *stored)
 {
 	if (item->kind->is_of_account && import_record_is_switched(t, item->name))
 		return "it differs from the source, but the user is switched";
+	if (present[0] != '\0' && serves_switched_user(item, t))
+		return "it differs from the source, but belongs to the forwarding of a switched user";
 	if (item->run->overwrites || strcmp(present, stored) == 0)
 		return NULL;
 	if (!item->is_marked)

@@ -11,6 +11,8 @@
 
 struct site_item;
 
+#define FORWARDING_ALIAS ".forwarding" /* follows the name of a user whose forwarding has no room for all targets */
+
 struct site_kind {
 	const char *noun;      /* in the report */
 	const char *tag;       /* in the names of marks; it must never change */

@@ -199,7 +199,10 @@ static void translate_local_target(struct entry_address *owner, struct site_targ
 	if (form.n == 0)
 		report_target(owner, SITE_FAILED, target->word, advice_for_unknown_target(owner, target->word));
 	else if (address_split(form).detail.n > 0)
-		report_target(owner, SITE_NOTE, target->word, "loses its detail, because that of each message is kept");
+		site_decide(
+			run, SITE_DIFFERS, owner->entry->origin.place, owner->key,
+			"the target %s loses its detail, so the mail is not filed by it; a Sieve rule for this address can file it",
+			target->word);
 }
 
 static void translate_target(struct entry_address *owner, struct site_target *target, struct map *without_mailbox)

@@ -155,7 +155,7 @@ layer_uses = {
   # These also handle calendars and contacts, or the site.
   'cli/collections': ['dav', 'cli/command'],
   'cli/export': ['cli/collections'],
-  'cli/import': ['cli/export', 'cli/users'],
+  'cli/import': ['cli/export', 'cli/users', 'frontend/lmtp'],
   'cli/migration': ['cli/import'],
   'cli/restore': ['dav', 'cli/repository'],
   'cli/undelete': ['cli/collections', 'cli/move', 'cli/store'],

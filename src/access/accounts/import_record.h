@@ -9,6 +9,10 @@
 /* The tag of the accounts for which import_record_source_since() is not 0, for registry_list_tagged(). */
 #define IMPORT_SOURCE_TAG "at_source_since"
 
+/* A message's shared annotation: an import has appended it soon after its arrival at the source, so its dates are like
+ * those of a delivery. */
+#define IMPORT_RECENT_ENTRY "/vendor/roost/imported"
+
 bool import_record_is_switched(struct registry_txn *t, const char *account_id);
 /* The same for an account that has been read. */
 bool import_record_has_switch(const struct account *a);

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "hidden_mail.h"
 #include "hidden_names.h"
 #include "mail_metadata.h"
 #include "mailbox_walk.h"
@@ -154,8 +155,16 @@ static bool serve_quota_roots(struct call *c)
 	          : call_fail(c, "serverUnavailable", "a partition cannot be read");
 }
 
+static bool serve_hidden_mail(struct call *c)
+{
+	if (!hidden_mail_add_names(&c->data_out))
+		return call_fail(c, "serverUnavailable", "the master has not searched yet");
+	return call_respond(c, NULL, json_object());
+}
+
 const struct call_handler user_usage_calls[] = {
 	{ USER_USAGE_CALL, serve_user_usage, NULL, CALL_FOR_ADMINS },
 	{ QUOTA_ROOTS_CALL, serve_quota_roots, NULL, CALL_FOR_ADMINS },
+	{ HIDDEN_MAIL_CALL, serve_hidden_mail, NULL, CALL_FOR_ADMINS },
 	{ 0 },
 };

@@ -18,7 +18,8 @@
 /* The interval grows with the number of unswitched users, so that the search stays a small load. */
 #define HIDDEN_SEARCH_INTERVAL_MS 5000
 #define HIDDEN_SEARCH_MS_PER_USER 10
-/* A delivered message is stored within this time of its date of arrival. An imported one has the source's date. */
+/* A delivered message is stored within this time of its date of arrival. An imported one has the source's date, and
+ * IMPORT_RECENT_ENTRY if that is recent. */
 #define MAX_DELIVERY_S 10
 
 struct unswitched_user {
@@ -37,7 +38,8 @@ struct unswitched_users {
 struct hidden_list {
 	uint64_t term;
 	size_t count;
-	struct buffer names; /* JSON strings, separated by commas */
+	struct buffer names; /* the first ones, as JSON strings that are separated by commas */
+	struct buffer lines; /* all names */
 };
 
 static pthread_mutex_t hidden_list_lock = PTHREAD_MUTEX_INITIALIZER;
@@ -61,6 +63,13 @@ static bool add_unswitched_user(void *arg, struct bytes id, const json_t *record
 	return true;
 }
 
+static bool is_delivery_since(struct store_view *v, mailbox_id_t id, const struct message *m, int64_t since_s)
+{
+	if (m->internaldate < since_s || m->savedate - m->internaldate > MAX_DELIVERY_S)
+		return false;
+	return store_view_value(v, id, m->uid, BYTES_LIT(""), BYTES_LIT(IMPORT_RECENT_ENTRY)).n == 0;
+}
+
 static bool has_delivery_since(struct store_view *v, mailbox_id_t id, int64_t since_s)
 {
 	const struct bytes imported = store_view_value(v, id, 0, BYTES_LIT(IMPORT_USER), BYTES_LIT(IMPORT_LAST_UID));
@@ -76,7 +85,7 @@ static bool has_delivery_since(struct store_view *v, mailbox_id_t id, int64_t si
 		last_uid = 0;
 	store_view_messages(v, id, (uint32_t)last_uid + 1, &it);
 	while (!has && view_messages_next(&it, &m))
-		has = m.internaldate >= since_s && m.savedate - m.internaldate <= MAX_DELIVERY_S;
+		has = is_delivery_since(v, id, &m, since_s);
 	view_messages_end(&it);
 	return has;
 }
@@ -104,6 +113,21 @@ static bool has_hidden_mail(struct store_view *v, const struct config *config, c
 	return has;
 }
 
+static void add_hidden_name(struct hidden_list *list, const char *name)
+{
+	buffer_addf(&list->lines, "%s\n", name);
+	if (list->count++ >= MAX_LISTED_HIDDEN)
+		return;
+	json_sep(&list->names);
+	json_add_text(&list->names, bytes_of(name));
+}
+
+static void free_hidden_list(struct hidden_list *list)
+{
+	buffer_fini(&list->names);
+	buffer_fini(&list->lines);
+}
+
 static bool examine_unswitched_users(struct task *t, const struct unswitched_users *users, struct hidden_list *found)
 {
 	for (const struct unswitched_user *u = users->at; u < users->at + users->count; u++) {
@@ -111,10 +135,8 @@ static bool examine_unswitched_users(struct task *t, const struct unswitched_use
 
 		if (v == NULL)
 			return false;
-		if (has_hidden_mail(v, t->backend->cfg, u) && found->count++ < MAX_LISTED_HIDDEN) {
-			json_sep(&found->names);
-			json_add_text(&found->names, bytes_of(u->name));
-		}
+		if (has_hidden_mail(v, t->backend->cfg, u))
+			add_hidden_name(found, u->name);
 		store_view_close(&v);
 	}
 	return true;
@@ -134,11 +156,11 @@ static bool find_hidden_mail(struct task *t)
 	ok = users.count == 0 || examine_unswitched_users(t, &users, &found);
 	arena_fini(&users.arena);
 	if (!ok) {
-		buffer_fini(&found.names);
+		free_hidden_list(&found);
 		return false;
 	}
 	(void)pthread_mutex_lock(&hidden_list_lock);
-	buffer_fini(&hidden_list.names);
+	free_hidden_list(&hidden_list);
 	hidden_list = found;
 	(void)pthread_mutex_unlock(&hidden_list_lock);
 	return true;
@@ -188,4 +210,17 @@ void hidden_mail_status_json(struct buffer *to)
 		            BYTES_FMT(buffer_bytes(&hidden_list.names)));
 	}
 	(void)pthread_mutex_unlock(&hidden_list_lock);
+}
+
+bool hidden_mail_add_names(struct buffer *to)
+{
+	const uint64_t term = background_term();
+	bool is_known;
+
+	(void)pthread_mutex_lock(&hidden_list_lock);
+	is_known = term != 0 && hidden_list.term == term;
+	if (is_known)
+		buffer_add(to, buffer_bytes(&hidden_list.lines));
+	(void)pthread_mutex_unlock(&hidden_list_lock);
+	return is_known;
 }

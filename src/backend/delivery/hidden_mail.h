@@ -9,5 +9,7 @@ extern struct background_job hidden_mail;
 
 /* Append the field `hidden_mail`, unless the list is empty or this member is a replica. */
 void hidden_mail_status_json(struct buffer *to);
+/* Append all names, one on each line. False: this master has not searched yet. */
+bool hidden_mail_add_names(struct buffer *to);
 
 #endif

@@ -136,6 +136,7 @@ bool import_job_run(struct import_job *j, struct fault *why)
 	if (j->out != NULL)
 		return true;
 	forecast_scripts(j);
+	import_forwards_report(j);
 	import_choices_report(j);
 	return true;
 }

@@ -389,6 +389,9 @@ void import_switch_warn_of_login(const struct import_user *u);
 /* Without --force, this fails for a user who could not log in. */
 bool import_switch_record(struct import_user *u);
 
+/* import_forwards.c. After a check, a switch or a switch back, report the forwarding that needs a decision. */
+void import_forwards_report(struct import_job *j);
+
 /* import_shared.c. Add the shared folders that the user reads to the job. */
 void import_shared_add(struct import_user *u);
 /* The job's shares, each before those below it. */

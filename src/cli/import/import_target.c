@@ -4,16 +4,19 @@
 
 #include "import_private.h"
 
+#include "clock.h"
 #include "cluster.h"
 #include "imap_date.h"
 #include "imap_response.h"
 #include "imap_writer.h"
+#include "import_record.h"
 #include "mime_line_ends.h"
 #include "standby_list.h"
 #include "tree_home.h"
 #include "words.h"
 
-#define TARGET_WINDOW 1000 /* the lowest MESSAGELIMIT that RFC 9738 advises */
+#define TARGET_WINDOW 1000    /* the lowest MESSAGELIMIT that RFC 9738 advises */
+#define RECENT_ARRIVAL_S 3600 /* it allows for clocks that differ */
 
 struct target_listing {
 	struct import_pass *pass;
@@ -351,6 +354,20 @@ static bool append_within_limit(struct import_pass *p, const struct import_body 
 	return import_note_keyword_limit(p) && append_with_flags(p, b, false);
 }
 
+/* Without the mark, the status would take the message for hidden mail. That is no reason to fail. */
+static void mark_recent_message(struct import_pass *p, const struct import_body *b)
+{
+	struct import_user *u = p->user;
+
+	if (u->is_switched || u->is_shared || u->job->source->has_keys || b->date < clock_wall_s() - RECENT_ARRIVAL_S)
+		return;
+	if (!import_target_select(p))
+		return;
+	import_link_begin(&u->own, "UID STORE %u ANNOTATION (" IMPORT_RECENT_ENTRY " (value.shared \"yes\"))",
+	                  b->message->here);
+	(void)import_link_run(&u->own, NULL, NULL, &u->why);
+}
+
 bool import_target_append(struct import_pass *p, const struct import_body *b)
 {
 	struct import_user *u = p->user;
@@ -363,5 +380,6 @@ bool import_target_append(struct import_pass *p, const struct import_body *b)
 	    !bytes_to_u64(bytes_from(r.code, bytes_rfind(r.code, ' ') + 1), UINT32_MAX, &uid))
 		return fault_set(&u->why, FAULT_CLIENT, "the backend did not return APPENDUID");
 	b->message->here = (uint32_t)uid;
+	mark_recent_message(p, b);
 	return true;
 }

@@ -6,6 +6,7 @@ layer_sources += files(
   'import_clashes.c',
   'import_copy.c',
   'import_folders.c',
+  'import_forwards.c',
   'import_imap.c',
   'import_job.c',
   'import_link.c',

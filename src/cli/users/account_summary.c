@@ -31,6 +31,20 @@ static bool print_alias(void *arg, struct bytes alias)
 	return true;
 }
 
+/* The field is null for a user whom no other server is known to have served. */
+static void print_switch(const struct summary *s, const struct account *a)
+{
+	const bool is_switched = import_record_has_switch(a);
+
+	if (!is_switched && import_record_source_since(a) == 0) {
+		printer_field(s->out, "switched", cell_str(NULL));
+		return;
+	}
+	printer_field(s->out, "switched", cell_bool(is_switched));
+	printer_text(s->out, "imported: %s\n",
+	             is_switched ? "switched" : "not switched yet, so the old server serves the user");
+}
+
 static void print_login(struct summary *s, struct registry_txn *t, const struct account *a)
 {
 	const char *source = json_get_text(a->record, "source");
@@ -154,6 +168,7 @@ static bool print_summary(void *arg, struct registry_txn *t, struct fault *why)
 	if (json_get_flag(a.record, COLLEAGUES_HIDDEN))
 		printer_text(s->out, "hidden: not in the domain's address book\n");
 	print_login(s, t, &a);
+	print_switch(s, &a);
 	print_app_password_count(account_summary_count_app_passwords(t, &a), s->out);
 	account_summary_print_factors(account_summary_count_factors(t, s->config, &a), s->out);
 	print_guesses(s, t);

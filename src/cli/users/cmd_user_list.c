@@ -14,10 +14,12 @@
 #include "command.h"
 #include "hidden_names.h"
 #include "imap_admin.h"
+#include "import_record.h"
 #include "last_logins.h"
 #include "location.h"
 #include "mailbox_type.h"
 #include "map.h"
+#include "master_call.h"
 #include "names.h"
 #include "order.h"
 #include "quota_size.h"
@@ -26,6 +28,7 @@
 #include "user_name.h"
 #include "user_search.h"
 #include "user_usage.h"
+#include "user_usage_wire.h"
 #include "words.h"
 
 #define LIST_MS 600000
@@ -57,7 +60,8 @@ struct user_list {
 	size_t count, room;
 	bool shows_partitions;
 	struct user_usages usages;
-	struct map found; /* the names that --search has found */
+	bool is_filtered; /* an option chooses the users */
+	struct map found; /* their names */
 	json_t *few;      /* the same, if only their mailboxes are read */
 };
 
@@ -160,6 +164,55 @@ static bool search_listed_users(void *arg, struct registry_txn *t, struct fault 
 	return !registry_has_failed(t, why);
 }
 
+static bool note_unswitched_user(void *arg, struct bytes id, const json_t *record)
+{
+	struct user_list *l = arg;
+	struct account a;
+
+	account_from_record("", record, &a);
+	if (a.state != ACCOUNT_DELETED && import_record_source_since(&a) != 0)
+		(void)map_put(&l->found, bytes_of(a.name), l);
+	return true;
+}
+
+static bool find_unswitched_users(void *arg, struct registry_txn *t, struct fault *why)
+{
+	registry_list(t, ACCOUNT_RECORDS, BYTES_NONE, BYTES_NONE, note_unswitched_user, arg);
+	return !registry_has_failed(t, why);
+}
+
+/* Cyrus and earlier releases do not know the call. */
+static bool find_hidden_mail_on(struct user_list *l, const char *server, struct fault *why)
+{
+	struct master_call call;
+	json_t *response;
+	bool ok;
+
+	master_call_open_server(&call, l->config, server);
+	response = master_call_send(&call, HIDDEN_MAIL_CALL, json_object(), BYTES_NONE, why);
+	for (struct bytes rest = buffer_bytes(&call.reply); response != NULL && rest.n > 0;)
+		(void)map_put(&l->found, bytes_cut(&rest, '\n'), l);
+	if (call.is_too_old)
+		(void)fprintf(stderr, "warning: %s cannot list its users with hidden mail\n", server);
+	ok = response != NULL || call.is_too_old;
+	json_decref(response);
+	master_call_close(&call);
+	return ok || fault_context(why, "the hidden mail on %s is not known", server);
+}
+
+static bool find_chosen_users(struct user_list *l, const struct cluster *c, struct fault *why)
+{
+	if (args_has(l->args, "--search"))
+		return registry_remote_once(l->config, search_listed_users, l, why);
+	if (args_has(l->args, "--unswitched"))
+		return registry_remote_once(l->config, find_unswitched_users, l, why);
+	for (size_t i = 0; i < c->server_count; i++) {
+		if (!find_hidden_mail_on(l, c->servers[i].name, why))
+			return false;
+	}
+	return true;
+}
+
 /* Sets *RANKS_R to the users to print. Without --sort, they keep the directory's order, which is by domain. */
 static size_t rank_users(struct user_list *l, struct user_rank **ranks_r)
 {
@@ -171,7 +224,7 @@ static size_t rank_users(struct user_list *l, struct user_rank **ranks_r)
 		const struct user *u = &l->at[i];
 		const struct user_usage *usage = map_get(&l->usages.by_name, bytes_of(u->name));
 
-		if (!args_has(l->args, "--search") || map_get(&l->found, bytes_of(u->name)) != NULL)
+		if (!l->is_filtered || map_get(&l->found, bytes_of(u->name)) != NULL)
 			ranks[count++] = (struct user_rank){
 				user_rank_figure(order, usage, u->last_login, l->args->arena), u->name, u
 			};
@@ -272,10 +325,12 @@ static bool count_found_mailboxes(struct user_list *l, struct fault *why)
 	return ok;
 }
 
-static bool count_listed_mailboxes(struct user_list *l, struct fault *why)
+static bool count_listed_mailboxes(struct user_list *l, const struct cluster *c, struct fault *why)
 {
-	if (args_has(l->args, "--search")) {
-		if (!registry_remote_once(l->config, search_listed_users, l, why))
+	l->is_filtered = args_has(l->args, "--search") || args_has(l->args, "--unswitched") ||
+	                 args_has(l->args, "--hidden-mail");
+	if (l->is_filtered) {
+		if (!find_chosen_users(l, c, why))
 			return false;
 		if (l->found.n <= USER_USAGE_MAX_NAMED && cluster_count_locations(l->config, note_listed_partition, l))
 			return count_found_mailboxes(l, why);
@@ -290,7 +345,7 @@ static bool list_users(const struct args *a, struct fault *why)
 	struct cluster c;
 	/* Cyrus's mupdate server refuses this. */
 	const bool has_cluster = cluster_read(config, &c, why);
-	bool ok = (has_cluster || why->kind == FAULT_CLIENT) && count_listed_mailboxes(&l, why);
+	bool ok = (has_cluster || why->kind == FAULT_CLIENT) && count_listed_mailboxes(&l, &c, why);
 
 	if (ok && has_cluster)
 		cluster_warn_of_awaited(&c, "users");
@@ -593,8 +648,12 @@ const struct cli_command roost_user_list = {
 	.example = "roost user list --sort used\n"
 	           "roost user list --search sales@example.org",
 	.options = OPTIONS(
-		{ .name = "--search", .value = "TEXT", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		{ .name = "--search", .value = "TEXT", .excludes = "--hidden-mail", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "List only the users that `roost user search` finds." },
+		{ .name = "--unswitched", .excludes = "--search",
+		  .help = "List only the imported users whom their old server still serves." },
+		{ .name = "--hidden-mail", .excludes = "--unswitched",
+		  .help = "List only the unswitched users who have received mail in Roost." },
 		{ .name = "--sort", .value = "KEY", .parse = parse_user_order, .expects = "name, used or last-login",
 		  .help = "Sort by `name`, by `used` with the largest first, or by `last-login` with the latest first." },
 		{ .name = "--reverse", .help = "Reverse the order." },

@@ -61,7 +61,7 @@ static void judge_hidden_mail(struct health *h, const struct health_server *s)
 		h,
 		(struct health_finding){
 			HEALTH_WARNING, PROBLEM_mail_hidden, s->name, text,
-			"Switch them with `roost import --switch`, or move that mail to the old server. If they already work in Roost, run `roost user switch NAME` or `roost user switch --all`." });
+			"`roost user list --hidden-mail` names all. Switch them with `roost import --switch`, or move that mail to the old server. If they already work in Roost, run `roost user switch NAME` or `roost user switch --all`." });
 }
 
 static void judge_waiting_mailboxes(struct health *h, struct health_daemon *f)

@@ -17,4 +17,8 @@
  * limits and begins with PREFIX, in order, from the name FROM on. LIMIT is their greatest number, or 0. */
 #define QUOTA_ROOTS_CALL "Roost/quotaRoots"
 
+/* It has no arguments. The data has a line with the name of each unswitched user who has received mail on this server.
+ */
+#define HIDDEN_MAIL_CALL "Roost/hiddenMail"
+
 #endif

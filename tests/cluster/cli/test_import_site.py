@@ -1,10 +1,12 @@
 """`roost import-site` with virtual files and folders of DKIM keys. tests/interop/test_import_site_sql.py has the databases."""
+import contextlib
 import itertools
 import subprocess
 
 import pytest
 
 from dns_site import DnsSite
+from imap_source import SECRET, Folder, Source
 from mta import Program
 from registry import wait_for_copies
 from roost import wait_for
@@ -320,3 +322,44 @@ def test_folders_of_keys(m, old):
     m.publish(old.roost("dkim show c.%").stdout)
     assert_lines(old.report(*words, status=1), *always, "kept keys/b.%", "changed keys/c.%", "note keys/d.%/2019", "failed keys/d.%/2024")
     assert old.selectors("c.%")["2024"] == "active"
+
+
+def test_a_target_that_loses_its_detail_differs(old):
+    old.roost("domain create %")
+    old.users("cy")
+    assert_lines(old.decisions("bills@% cy+bills@%\ninfo@% cy@%\n"), "differs 1 bills@% the target cy+bills@% loses its detail")
+
+
+def test_a_switch_keeps_the_alias_of_a_long_forwarding(old):
+    old.roost("domain create %")
+    old.users("ann", "bob")
+    far = ", ".join(f"{n}@far.example" for n in range(11))
+    old.run(f"ann@% {far}\nbob@% {far}\n")
+    old.roost("user switch ann@%")
+    text = "ann@% ann@%\nbob@% bob@%\n"
+    assert_lines(old.run(text), "kept 1 forwarding of ann@%", "removed 2 forwarding of bob@%", "kept alias ann.forwarding@%", "removed alias bob.forwarding@%")
+    assert old.decisions(text) == []
+
+
+def test_changing_sides_names_the_forwarding_to_decide(old):
+    def move(names, option):
+        users = [f"{name}@{old.domain}" for name in names.split()]
+        for user in users:
+            source.users.setdefault(user, {"INBOX": Folder({1: "old"})})
+        text = old.m.roost("import", source.url, *users, "--no-tls", "--no-sieve", "--master", "boss", "--password-file", old.write("secret", SECRET),
+                           "--state", old.folder / "state", *option.split())
+        return sorted(line.replace(old.domain, "%") for line in text.partition("To decide:")[2].splitlines() if "forward" in line)
+
+    hidden = "forwards to unswitched users, who cannot see what Roost forwards: mary@%. "
+    with contextlib.closing(Source()) as source:
+        old.roost("domain create %")
+        old.users("zed", "mary", "ann", "bob", "own")
+        move("zed mary ann bob", "")
+        old.run("zed@% zed@%, mary@%\nann@% team@%\nteam@% mary@%, own@%\nbob@% own@%, mary@far.example\n")
+        assert move("zed mary bob", "--check") == []
+        assert_lines(move("zed", "--check"), "zed@%: " + hidden)
+        assert_lines(move("zed ann bob", "--switch"), "zed@%: " + hidden, "ann@%: " + hidden, "bob@%: Roost now forwards to own@%, mary@far.example, without")
+        old.roost("user forward ann@% --off")
+        assert move("ann", "--switch") == move("mary", "--switch") == []
+        assert_lines(move("mary", "--switch-back"), "zed@%: " + hidden)
+        assert_lines(move("zed", "--switch-back"), "zed@%: the old server must forward again to mary@%, with a copy")

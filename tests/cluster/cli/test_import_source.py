@@ -3,6 +3,7 @@ import contextlib
 import itertools
 import shutil
 import smtplib
+import time
 
 import pytest
 
@@ -165,6 +166,30 @@ def test_the_status_names_users_with_hidden_mail(move, m, tmp_path):
     assert "has gone back without some mail" in move.copy(ann, "--switch-back")
     move.deliver(eve)
     move.wait_until_named(ann, eve)
+    m.roost("user", "switch", "--all")
+    move.wait_until_named()
+
+
+def test_mail_that_is_imported_as_it_arrives_is_not_hidden(move, m, monkeypatch):
+    names = ann, bob, eve = move.names("ann bob eve")
+    move.logins(dict.fromkeys(names, "HASH"))
+    m.create_account("own" + move.suffix)
+    for name in names:
+        move.copy(name)
+    move.copy(eve, "--switch")
+    move.deliver(ann)
+    move.wait_until_named(ann)
+    move.old.users[ann]["INBOX"].bodies[2] = mail("just arrived")
+    monkeypatch.setattr("imap_source.DATE", time.strftime("%d-%b-%Y %H:%M:%S +0000", time.gmtime()))
+    assert "1 copied" in move.copy(ann)
+    with m.imap(ann, WORD, m.front, "INBOX") as c:
+        assert c.store(c.search(None, "SUBJECT", "new")[1][0].decode(), "+FLAGS", r"\Deleted")[0] == c.expunge()[0] == "OK"
+    move.deliver(bob)
+    move.wait_until_named(bob)
+    assert [user["name"] for user in m.json("user", "list", "--hidden-mail")["users"]] == [bob]
+    assert [user["name"] for user in m.json("user", "list", "--unswitched")["users"] if user["name"] in names] == [ann, bob]
+    assert [m.json("user", "show", name)["switched"] for name in (ann, eve, "own" + move.suffix)] == [False, True, None]
+    assert "imported: not switched yet" in m.roost("user", "show", ann)
     m.roost("user", "switch", "--all")
     move.wait_until_named()
 

@@ -111,7 +111,8 @@ PROBLEM(forwarding_stopped, AS_WARNING | AS_NOTICE, NO_EFFECT,
 PROBLEM(mail_hidden, AS_WARNING, USERS_SOME | MAIL_DELAYED,
 	"Unswitched users on {} have mail in Roost", "No mail on {} waits for a switch",
 	"Roost has received mail for imported users whom their old server still serves. They cannot see it before "
-	"[their switch](import.md#the-switch), which ends this. So does removing that mail.")
+	"[their switch](import.md#the-switch), which ends this. So does removing that mail. "
+	"`roost user list --hidden-mail` names all of them. Alerts to an unswitched postmaster are hidden too.")
 
 PROBLEM(sending_limited, AS_WARNING, USERS_SOME,
 	"{} has reached the limit on sending", "{} is below the limit on sending",

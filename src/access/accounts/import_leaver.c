@@ -31,11 +31,18 @@ static bool note_leaver(void *arg, const struct change *c)
 	return true;
 }
 
+static bool note_holder_rename(void *is_renamed, const struct change *c)
+{
+	*(bool *)is_renamed |= c->kind == CHANGE_RENAME;
+	return true;
+}
+
 struct import_leaver import_leaver_find(struct registry_txn *t, struct bytes inbox, const struct account *holder,
                                         enum leaver_doubt doubt)
 {
 	struct leaver_search s = { .t = t, .holder_id = holder != NULL ? holder->id : "", .doubt = doubt };
 	const uint64_t accepted = holder != NULL ? import_record_accepted_deletion(holder) : 0;
+	struct import_leaver found = { .verdict = LEAVER_NONE };
 
 	change_each_of_mailbox(t, inbox, 0, note_leaver, &s);
 	if (s.deletion == 0 && accepted == 0 && doubt != LEAVER_TRACED) {
@@ -43,8 +50,13 @@ struct import_leaver import_leaver_find(struct registry_txn *t, struct bytes inb
 		s.was_switched = true;
 	}
 	if (s.deletion == 0 || s.deletion == accepted)
-		return (struct import_leaver){ LEAVER_NONE, 0 };
-	if (holder != NULL)
-		return (struct import_leaver){ LEAVER_SUCCEEDED, s.deletion };
-	return (struct import_leaver){ s.was_switched ? LEAVER_GONE : LEAVER_FRESH_START, s.deletion };
+		return found;
+	found.deletion = s.deletion;
+	if (holder == NULL) {
+		found.verdict = s.was_switched ? LEAVER_GONE : LEAVER_FRESH_START;
+		return found;
+	}
+	found.verdict = LEAVER_SUCCEEDED;
+	change_each_of_account(t, bytes_of(holder->id), 0, note_holder_rename, &found.is_holder_renamed);
+	return found;
 }

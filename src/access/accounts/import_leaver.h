@@ -15,6 +15,9 @@ enum leaver_verdict {
 struct import_leaver {
 	enum leaver_verdict verdict;
 	uint64_t deletion; /* the number of that change; 0 with LEAVER_NONE */
+	/* The account got the name by a rename. The old server has it under another, so an import into it does not show
+	 * that the leaver is gone there, and only an administrator can accept it in their place. */
+	bool is_holder_renamed;
 };
 
 /* Which deleted accounts count, although they show no trace of an import. */

@@ -251,9 +251,10 @@ bool import_rename_check_person(struct import_user *u)
 		return fault_context(&u->why, "cannot find out whether the user was deleted");
 	if (!judge_person(u, &c, is_known))
 		return false;
-	u->accepted_deletion = c.leaver.deletion;
+	if (u->account->is_accepted || !c.leaver.is_holder_renamed)
+		u->accepted_deletion = c.leaver.deletion;
 	/* Another attempt of this run may find the INBOX that this one creates. */
-	u->account->is_accepted = true;
+	u->account->is_accepted |= c.leaver.verdict == LEAVER_FRESH_START;
 	return true;
 }
 

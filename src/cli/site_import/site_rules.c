@@ -2,8 +2,10 @@
  * for a user without a mailbox, and take effect with it. */
 #include "site_rules.h"
 
+#include "account_history.h"
 #include "alias_edit.h"
 #include "clock.h"
+#include "import_leaver.h"
 #include "rules_support.h"
 
 struct site_rule {
@@ -66,15 +68,36 @@ static bool check_site_forwarding(const struct site_item *item, struct fault *wh
 	return check_rule_support(item, ((const struct site_rule *)item->value)->forwarding.count, why);
 }
 
+/* The old site's rules would send this user's mail to the addresses of the name's former user. */
+static bool succeeds_leaver(const struct config *config, struct registry_txn *t, const struct account *user)
+{
+	struct buffer inbox = { 0 };
+	struct import_leaver leaver;
+
+	history_inbox(config, user, &inbox);
+	leaver = import_leaver_find(t, buffer_bytes(&inbox), user, LEAVER_TRACED);
+	buffer_fini(&inbox);
+	return leaver.verdict == LEAVER_SUCCEEDED;
+}
+
 /* NULL with WHY. */
 static json_t *edit_site_rules(const struct site_item *item, struct registry_txn *t, struct fault *why)
 {
 	struct account user;
 
-	if (item->wanted.n == 0 || (account_by_id(t, bytes_of(item->name), &user) && user.state != ACCOUNT_DELETED))
+	if (item->wanted.n == 0)
 		return registry_edit(t, RULES_RECORDS, bytes_of(item->name));
-	(void)fault_set(why, FAULT_CLIENT, "the user was deleted meanwhile");
-	return NULL;
+	if (!account_by_id(t, bytes_of(item->name), &user) || user.state == ACCOUNT_DELETED) {
+		(void)fault_set(why, FAULT_CLIENT, "the user was deleted meanwhile");
+		return NULL;
+	}
+	if (succeeds_leaver(item->run->config, t, &user)) {
+		(void)fault_set(why, FAULT_CLIENT,
+		                "the imported user was deleted in Roost, and another account has the name: remove the "
+		                "entry, or first import that account with --accept-user");
+		return NULL;
+	}
+	return registry_edit(t, RULES_RECORDS, bytes_of(item->name));
 }
 
 static bool store_site_forwarding(const struct site_item *item, struct registry_txn *t, struct fault *why)

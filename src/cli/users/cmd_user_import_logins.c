@@ -76,8 +76,10 @@ static void record_passwd_line(struct file_login *l, struct registry_txn *t, con
 {
 	login_locks_follow(l, t, a);
 	import_record_set_line(t, a, false, l->outcome == LOGIN_SET_IN_ROOST);
+	if (l->leaver.deletion == 0)
+		return;
 	/* A line that an earlier release has given to the account proves nothing. */
-	if (l->leaver.deletion != 0 && (l->former_file == 0 || l->is_accepted))
+	if (l->is_accepted || (l->former_file == 0 && !l->leaver.is_holder_renamed))
 		import_record_set_accepted_deletion(t, a, l->leaver.deletion);
 }
 

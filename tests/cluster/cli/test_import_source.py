@@ -220,10 +220,13 @@ def test_the_next_user_of_a_name_gets_nothing_of_the_leavers(move, m, how):
     assert results(move.logins({bob: "HASH"})) == ["other_account"] and not move.logs_in(bob)
     assert "another account has the name" in move.copy(bob, "--check", status=1)
     assert f"--accept-user {bob}" in move.copy(bob, status=1).replace("'", "")
+    (move.path / "virtual").write_text(f"{bob} home@far.example\n")
+    assert "another account has the name" in m.roost("import-site", "--virtual", move.path / "virtual", status=1)
     shutil.rmtree(move.path / "state")
     assert "another account has the name" in move.copy(bob, status=1)
     assert "2 copied" in move.copy(bob, "--accept-user", bob)
     assert move.logins({bob: "HASH"})["imported"] == 1 and "0 copied" in move.copy(bob)
+    m.roost("import-site", "--virtual", move.path / "virtual")
 
 
 def test_the_deletion_of_a_switched_user_holds(move, m):
@@ -272,6 +275,20 @@ def test_the_switch_names_a_password_that_was_set_in_roost(move, m):
     assert results(move.logins({fred: "HASH", ann: "HASH"})) == ["set_in_roost"]
     assert "may fail after the switch" in move.copy(fred, "--switch")
     assert "may fail" not in move.copy(ann, "--switch")
+
+
+def test_an_imported_user_can_be_renamed_to_a_leavers_name(move, m):
+    bob, robert = move.names("bob robert")
+    move.logins({bob: "{PLAIN}the leaver's", robert: "HASH"})
+    move.copy(bob, "--switch")
+    move.copy(robert)
+    m.roost("user", "delete", bob)
+    m.roost("user", "rename", robert, bob)
+    assert "another account has the name" in move.copy(bob, status=1)
+    assert results(move.logins({robert: "HASH"}, "--rename", f"{robert}={bob}")) == []
+    (move.path / "users").write_text(f"{robert} {bob}\n")
+    assert "0 copied" in move.copy("--users=" + str(move.path / "users"))
+    assert "another account has the name" in move.copy(bob, status=1)
 
 
 def test_an_empty_password_is_named(move):

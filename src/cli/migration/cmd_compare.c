@@ -198,6 +198,8 @@ static bool read_source_side(struct compare_run *c)
 		return ok;
 	c->folders = r.folder_count;
 	c->messages = r.message_count;
+	if (ok && r.folder_count == 0 && c->is_before_move)
+		return fault_set(&c->why, FAULT_CLIENT, "the source does not list %.*s", BYTES_FMT(c->root));
 	if (ok && r.folder_count == 0)
 		return fault_set(&c->why, FAULT_CLIENT,
 		                 "the source does not list %.*s; use --save before an XFER, which deletes it there",
@@ -369,7 +371,10 @@ int compare_around_move(const struct args *a, const char *user, const char *addr
 		                 .is_before_move = true };
 	int status;
 
-	if (find_compared_tree(&c) && read_source_side(&c) && move(arg, &c.why)) {
+	if (!find_compared_tree(&c) || !read_source_side(&c)) {
+		(void)fault_context(&c.why, "%s stays at Cyrus, unless you add --no-compare", user);
+		status = command_failed(&c.why);
+	} else if (move(arg, &c.why)) {
 		status = compare_sides(&c);
 	} else {
 		(void)fault_context(&c.why, "%s", user);

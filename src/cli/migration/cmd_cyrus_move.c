@@ -170,15 +170,32 @@ static bool locate_user_to_move(struct cyrus_move *m, const char *user, struct f
 	return true;
 }
 
-static bool move_user_from_cyrus(struct cyrus_move *m, const char *user)
+/* The directory still shows whether the INBOX has arrived. */
+static bool move_without_comparison(struct cyrus_move *m, const char *user, struct fault *why)
+{
+	struct cluster_record record;
+
+	if (!send_xfer(m, why) || !cluster_look_up(m->args->config, m->inbox, &record, why))
+		return fault_context(why, "%s", user);
+	if (!record.is_active || strcasecmp(record.server, m->target) != 0)
+		return fault_set(why, FAULT_OPERATOR, "%s has not arrived; see Cyrus's log and `roost standby list`",
+		                 user);
+	printer_text(m->args->out, "%s is on %s, and was not compared\n", user, m->target);
+	return true;
+}
+
+/* Returns the exit status. */
+static int move_user_from_cyrus(struct cyrus_move *m, const char *user)
 {
 	struct fault why;
 
-	if (!locate_user_to_move(m, user, &why)) {
-		(void)command_failed(&why);
-		return false;
-	}
-	return m->source_address == NULL || compare_around_move(m->args, user, m->source_address, send_xfer, m) == 0;
+	if (!locate_user_to_move(m, user, &why))
+		return command_failed(&why);
+	if (m->source_address == NULL)
+		return 0;
+	if (!args_has(m->args, "--no-compare"))
+		return compare_around_move(m->args, user, m->source_address, send_xfer, m);
+	return move_without_comparison(m, user, &why) ? 0 : command_failed(&why);
 }
 
 static int run_cyrus_move(const struct args *a)
@@ -192,7 +209,7 @@ static int run_cyrus_move(const struct args *a)
 		return command_failed(&why);
 	differences_begin(a->out);
 	for (size_t i = 0; i < m.count; i++) {
-		if (!move_user_from_cyrus(&m, m.users[i]))
+		if (move_user_from_cyrus(&m, m.users[i]) != 0)
 			failures++;
 		(void)fflush(stdout);
 	}
@@ -226,6 +243,7 @@ const struct cli_command roost_cyrus_move = {
 		{ .name = "--to", .value = "SERVER", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "The server that gets them, if the site has several." },
 		{ .name = "--no-sieve", .help = "Do not compare Sieve scripts. They are moved all the same." },
+		{ .name = "--no-compare", .help = "Do not compare. Use this for a user whose mail Cyrus does not list." },
 		OPTION_CONFIG),
 	.config = INSTALLED_ADMIN,
 	.effect = COMMAND_OPERATES,

@@ -70,10 +70,15 @@ void story_ask(struct story *s)
 
 void story_collect(struct story *s, const struct cluster *c)
 {
-	s->host_count = c->front_count + (s->is_of_frontends ? 0 : c->member_count);
-	s->hosts = arena_array(&s->arena, s->host_count, sizeof(*s->hosts));
-	for (size_t i = 0; i < s->host_count; i++)
-		s->hosts[i].node = i < c->front_count ? &c->fronts[i] : &c->members[i - c->front_count];
+	s->host_count = 0;
+	s->hosts = arena_array(&s->arena, c->front_count + c->member_count, sizeof(*s->hosts));
+	for (size_t i = 0; i < c->front_count; i++)
+		s->hosts[s->host_count++].node = &c->fronts[i];
+	for (size_t i = 0; !s->is_of_frontends && i < c->member_count; i++) {
+		/* Cyrus keeps no record. */
+		if (cluster_server_kind(c, bytes_of(c->members[i].server)) != SERVER_FOREIGN)
+			s->hosts[s->host_count++].node = &c->members[i];
+	}
 	story_follow(s);
 	for (size_t i = 0; i < s->host_count; i++)
 		client_stream_free(&s->hosts[i].stream);

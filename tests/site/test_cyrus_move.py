@@ -21,7 +21,7 @@ USERS = ["ann", "bob", "cleo", "dave"]
 SCRIPT = 'require "fileinto"; if header :contains "subject" "filed" { fileinto "INBOX.Work"; }'
 # Cyrus's tools try again for ever, and cyradm would ask for the password.
 SHELL = f"""export TERM=dumb; cyrus() {{ timeout 120 cyrus "$@"; }}; cyradm() {{ command cyradm -w {SECRET} "$@"; }}
-    users='{" ".join(USERS)}' tree=news folders='news news.old' quota=5000K; readers=$users\n"""
+    users='{" ".join(USERS)}' tree=news folders='news news.old'; readers=$users\n"""
 SITE_FILES = "cat /etc/roost/*.conf /etc/roost/daemons /etc/roost/*.users /etc/roost/setup/private/settings.conf || true; ls -R /etc/roost/setup/private /etc/roost/files || true"
 
 
@@ -312,7 +312,7 @@ def test_the_site_ends_without_cyrus_and_has_each_message_once(move):
         assert not re.search(r"backenda|murder|cyrus|192\.0\.2\.[23]\d", host.sh(SITE_FILES))
         host.until("postqueue -f; postqueue -p | grep 'queue is empty'", 240)
     move.await_health()
-    assert "backenda" not in move.first.sh("roost status")
+    assert "backenda" not in move.first.sh("roost status; curl -fs http://localhost:8082/status.json")
 
     stored = collections.Counter()
     for user in USERS:

@@ -164,8 +164,10 @@ static void status_problems(struct directory *d, struct buffer *b)
 {
 	json_key(b, "problems");
 	buffer_add_u8(b, '[');
-	MAP_EACH (entry, &d->nodes.servers)
-		problems_of_server(d, b, entry.value);
+	MAP_EACH (entry, &d->nodes.servers) {
+		if (!dir_server_is_removed(d, entry.value))
+			problems_of_server(d, b, entry.value);
+	}
 	buffer_add_u8(b, ']');
 }
 

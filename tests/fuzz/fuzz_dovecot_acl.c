@@ -182,6 +182,14 @@ static void check_readers(struct bytes text, struct bytes acl, struct arena *a)
 	}
 }
 
+static enum import_membership find_membership(const struct import_user *u, struct bytes group)
+{
+	(void)u;
+	if (bytes_equal_str(group, "staff"))
+		return IMPORT_NO_MEMBER;
+	return bytes_equal_str(group, "sales") ? IMPORT_MEMBER : IMPORT_GROUP_UNKNOWN;
+}
+
 static void import_folder(struct import_tree *tree, struct bytes text, bool is_shared)
 {
 	struct import_account ann = { .old_name = "ann", .new_name = "ann", .shown = "ann" };
@@ -190,6 +198,7 @@ static void import_folder(struct import_tree *tree, struct bytes text, bool is_s
 	struct import_rights rights = { 0 };
 	struct buffer acl = { 0 };
 
+	job.find_membership = find_membership;
 	u.is_shared = is_shared;
 	u.names = names_of(config, BYTES_LIT("ann"), false);
 	(void)map_put(&job.new_names, BYTES_LIT("rob"), "bob");

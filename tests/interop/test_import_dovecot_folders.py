@@ -1,4 +1,4 @@
-"""`roost import` and the folders of a real Dovecot that hold no mail of their own: virtual ones, and files in the Maildir."""
+"""`roost import` and special folders of a real Dovecot: virtual ones, files in the Maildir, and those with a denial."""
 import contextlib
 import re
 import shlex
@@ -30,6 +30,8 @@ def test_a_virtual_folder_doubles_no_mail(cluster, tmp_path, version):  # noqa: 
     old.extra = VIRTUAL[version].format(dir=old.dir)
     (old.dir / "virtual/Unread").mkdir(parents=True)
     old.write_file("virtual/Unread/dovecot-virtual", "*\n  unseen\n")
+    (old.dir / "virtual/Drafted").mkdir()
+    old.write_file("virtual/Drafted/dovecot-virtual", "*\n  draft\n")
     shutil.chown(old.dir / "virtual", "mail", "mail")
     with old:
         with old.imap(site.user) as c:
@@ -38,7 +40,9 @@ def test_a_virtual_folder_doubles_no_mail(cluster, tmp_path, version):  # noqa: 
                 assert c.append(folder, None, None, mail("unread"))[0] == "OK"
             assert c.select("Virtual/Unread", readonly=True) == ("OK", [b"2"])
         out = site.run(*words_for(old, site), "--switch")
-    assert [line for line in decisions_of(out) if "virtual" in line][0].startswith(f"{site.user}: Virtual/Unread: is a virtual folder, and is left out")
+    empty, full = (line for line in decisions_of(out) if "virtual" in line)
+    assert empty.startswith(f"{site.user}: Virtual/Drafted: may be a virtual folder")
+    assert full.startswith(f"{site.user}: Virtual/Unread: is a virtual folder, and is left out")
     assert ": 2 copied" in out and "Virtual/Unread" not in site.folders() and len(site.flags("B&APw-ro")) == 1
 
 
@@ -60,3 +64,20 @@ def test_the_advice_for_a_script_that_is_listed_as_a_folder_works(cluster, tmp_p
             switch = *words_for(old, site), "--switch"
         assert "is switched" in site.run(*switch)
     assert len(site.flags()) == 1 and "dovecot/sieve" not in site.folders()
+
+
+@pytest.mark.parametrize("version", VERSIONS)
+def test_a_users_folder_keeps_the_denial_of_a_group(cluster, tmp_path, version):  # noqa: F811
+    site = Importer(cluster, tmp_path)
+    mary, fred, intern = users = [site.user + letter for letter in "mfi"]
+    staff, temps = "staff" + site.user, "temps" + site.user
+    groups = {staff: users, temps: [intern]}
+    with DovecotSite(version, users=users, groups=groups) as old:
+        words = old.url, *users, "--no-tls", "--no-sieve", "--master", MASTER, "--password-file", old.master_password_file
+        site.run(*words)
+        for group, members in groups.items():
+            site.run("create", group, *members, command="group")
+        with old.imap(mary) as c:
+            assert c.create("HR")[0] == c.setacl("HR", "$" + staff, "lrs")[0] == c.setacl("HR", "-$" + temps, "lrs")[0] == "OK"
+        site.run(*words, "--switch")
+    assert [any(name.endswith("HR") for name in site.folders(user=user)) for user in (mary, fred, intern)] == [True, True, False]

@@ -18,6 +18,7 @@ class Folder:
         self.bodies = {uid: mail(s) for uid, s in (subjects or {}).items()}
         self.attributes, self.validity = attributes, validity
         self.flags, self.quirks = {}, {}  # by UID
+        self.home = ""  # of a virtual folder: the one that holds its messages
         self.acl, self.rights, self.next_uid, self.is_subscribed = "", "l", 1, True
 
     def as_seen_with(self, rights):
@@ -71,7 +72,7 @@ class Imap(socketserver.StreamRequestHandler):
         return refusal
 
     def on_namespace(self, _):
-        self.say(f'* NAMESPACE (("{self.source.prefix}" "{self.source.separator}")) {self.source.other_namespaces}')
+        self.say(f'* NAMESPACE (("{self.source.prefix}" "{self.source.separator}"){self.source.own_namespaces}) {self.source.other_namespaces}')
 
     def on_list(self, _, word="LIST"):
         for name, f in self.folders.items():
@@ -100,6 +101,10 @@ class Imap(socketserver.StreamRequestHandler):
         f = self.folder = self.named(name)
         f.next_uid = max(f.next_uid, max(f.bodies, default=0) + 1)
         self.say(f"* {len(f.bodies)} EXISTS\r\n* OK [UIDVALIDITY {f.validity}] (\r\n* OK [UIDNEXT {f.next_uid}] {{3}}")
+
+    def on_fetch(self, _):
+        for number in range(1, len(self.folder.bodies) + 1):
+            self.say(f'* {number} FETCH (X-MAILBOX "{self.folder.home}")')
 
     def on_uid(self, rest):
         _, uids, items = rest.split(" ", 2)
@@ -145,6 +150,7 @@ class Source:
         self.capabilities, self.prefix, self.separator = "", "", "/"
         self.users = {}  # the folders of those who do not see .folders, if a master user logs in for them
         self.other_namespaces, self.quota = 'NIL (("#shared." "."))', "STORAGE 1 5000 MESSAGE 1 900"
+        self.own_namespaces = ""  # beside the first
         self.logins, self.fetched, self.servers = [], [], []
         self.url = "imap://" + self.listen(Imap)
 

@@ -139,6 +139,8 @@ static void take_source_folder(void *arg, uint64_t number, const struct imap_val
 		return;
 	if (space != NULL && space->kind != IMPORT_FOLDER)
 		f = (struct import_folder){ .kind = space->kind, .separator = f.separator };
+	else if (space != NULL && !space->is_first && space->prefix.n > 0)
+		f.space = arena_str(&u->arena, space->prefix);
 	/* Further namespaces keep their prefix as a level, so that their folders stay apart. */
 	add_source_folder(l, f, name,
 	                  space != NULL && (space->is_first || f.kind == IMPORT_OF_OTHER_USER) ? space->prefix.n : 0);

@@ -13,6 +13,7 @@
 
 #include "arena_grow.h"
 #include "file.h"
+#include "order.h"
 #include "thread.h"
 
 #define MAX_WAITING_BYTES (64u << 20) /* beyond this, the waiting lines are printed out of turn */
@@ -32,6 +33,7 @@ static struct {
 	size_t count, cap, current;
 	struct map shares;           /* their sections, by name */
 	struct map decided;          /* the decisions so far, because a switch finds them twice */
+	struct map common;           /* the decisions that users may share: a map of their names, by line */
 	struct buffer run_decisions; /* those that concern no single user */
 	struct buffer urgent;
 	size_t urgent_count, waiting_bytes;
@@ -71,12 +73,30 @@ static void print_waiting_lines(void)
 		print_section(report.sections[i]);
 }
 
+static void print_common_decisions(void)
+{
+	struct bytes *lines = arena_array(&report.arena, report.common.n + 1, sizeof(*lines));
+	size_t count = 0;
+
+	MAP_EACH (entry, &report.common)
+		lines[count++] = entry.key;
+	qsort(lines, count, sizeof(*lines), order_bytes);
+	for (size_t i = 0; i < count; i++) {
+		struct map *users = map_get(&report.common, lines[i]);
+
+		(void)printf("%s: %.*s\n", import_report_names(&report.arena, users), BYTES_FMT(lines[i]));
+		map_fini(users);
+	}
+	map_fini(&report.common);
+}
+
 static void print_decisions(void)
 {
-	if (report.decided.n > 0)
+	if (report.decided.n + report.common.n > 0)
 		(void)printf("\nTo decide:\n");
 	for (size_t i = 0; i < report.count; i++)
 		print_and_free(&report.sections[i]->decisions);
+	print_common_decisions();
 	print_and_free(&report.run_decisions);
 	if (fflush(stdout) == 0 && !ferror(stdout) && report.copy_path != NULL)
 		(void)unlink(report.copy_path);
@@ -196,6 +216,21 @@ void import_output_add(const struct import_account *account, enum import_line ki
 		add_decision(account, line);
 	else
 		add_line(section_of(account), kind == IMPORT_LINE_URGENT, line);
+	(void)pthread_mutex_unlock(&report_lock);
+}
+
+void import_output_add_common(struct bytes user, struct bytes line)
+{
+	struct map *users;
+
+	(void)pthread_mutex_lock(&report_lock);
+	users = map_get(&report.common, line);
+	if (users == NULL) {
+		users = arena_zalloc(&report.arena, sizeof(*users));
+		(void)map_put(&report.common, line, users);
+		keep_copy(line);
+	}
+	(void)map_put(users, user, &report);
 	(void)pthread_mutex_unlock(&report_lock);
 }
 

@@ -15,6 +15,8 @@ enum import_line {
 void import_output_begin(const struct import_job *j);
 /* LINE has no line break, and is copied. ACCOUNT is NULL for a decision about the complete run. */
 void import_output_add(const struct import_account *account, enum import_line kind, struct bytes line);
+/* LINE is a decision about USER. It is printed once, behind the names of all users who have it. Both are copied. */
+void import_output_add_common(struct bytes user, struct bytes line);
 /* No more lines will follow for this user. */
 void import_output_finish_user(const struct import_account *account);
 /* Write the urgent lines that are still waiting to standard error. */

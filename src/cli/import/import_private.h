@@ -86,11 +86,17 @@ struct import_choice {
 	bool has_matched;
 };
 
+/* Whether the cluster has a group, and whether a user is among its members. */
+enum import_membership { IMPORT_GROUP_UNKNOWN, IMPORT_MEMBER, IMPORT_NO_MEMBER };
+struct import_user;
+
 /* Threads share it. Pointers lead into the arena or the command line; an option that is not given is NULL. */
 struct import_job {
 	struct arena arena;
 	const struct config *config;
 	const struct import_source *source;
+	/* Set by import_groups_find_folders(). */
+	enum import_membership (*find_membership)(const struct import_user *u, struct bytes group);
 	struct imap_dial imap, pop3;
 	const char *master, *master_separator, *password_file, *token_file, *users_file, *server, *state;
 	const char *password;
@@ -110,6 +116,8 @@ struct import_job {
 	struct arena choice_arena; /* import_choices.c guards it */
 	struct import_account *accounts;
 	size_t account_count, account_cap;
+	struct import_account *omitted; /* the users of the list whom --only leaves out; only with their new names */
+	size_t omitted_count;
 	struct map new_names;     /* by old name */
 	struct map old_names;     /* by new name, without the default domain */
 	struct map shares;        /* by internal name; import_shared.c guards them */
@@ -143,6 +151,7 @@ struct import_folder {
 	const char *levels;            /* the same without the namespace */
 	const char *internal, *target; /* its name here; as the user sees it */
 	const char *path;              /* in the user's files; NULL for an INBOX that they lack */
+	const char *space;             /* the prefix of its personal namespace, unless that is the first; or NULL */
 	char separator;
 	enum import_kind kind;
 	unsigned uses;
@@ -357,6 +366,10 @@ void import_note_delay(const struct import_user *u, const char *fmt, ...) __attr
  */
 void import_difference(struct import_user *u, const struct import_folder *f, const char *fmt, ...)
 	__attribute__((format(printf, 3, 4)));
+/* Somebody can read F in Roost, but not at the source. It counts even after the switch, and is also a decision. */
+void import_exposure(struct import_user *u, const struct import_folder *f, const char *text);
+/* A decision about F that many users may have. It is printed once, with their names. */
+void import_common_decision(const struct import_user *u, const struct import_folder *f, const char *text);
 void import_count(struct import_user *u, enum import_count what, uint64_t n);
 /* The source has refused COMMAND, with the user's WHY. A check cannot call the user complete then. */
 void import_unread_setting(struct import_user *u, const struct import_folder *f, const char *command);
@@ -413,6 +426,8 @@ bool import_groups_find_folders(struct import_job *j, struct fault *why);
 /* F's ACL at the source has a group, and the source still decides about it. The second is for the readers' step. */
 void import_groups_note_imported(struct import_user *u, const struct import_folder *f);
 bool import_groups_is_imported(const struct import_job *j, struct bytes internal);
+/* Whether a check should compare who reads such a folder. Its owner may have shared it in Roost after their switch. */
+bool import_groups_follows_source(struct import_user *u, const struct import_folder *f, bool *follows_r);
 /* Whether such a folder might be open to the user in Roost, although the source does not list it for them. */
 bool import_groups_is_doubtful(const struct import_user *u, struct bytes internal);
 

@@ -105,6 +105,27 @@ void import_difference(struct import_user *u, const struct import_folder *f, con
 	buffer_fini(&text);
 }
 
+void import_exposure(struct import_user *u, const struct import_folder *f, const char *text)
+{
+	report_line(u, f, "DIFFERS: ", true, IMPORT_LINE_NOTE, bytes_of(text));
+	import_count(u, IMPORT_DIFFERENCES, 1);
+	import_decision(u, f, "%s", text);
+}
+
+void import_common_decision(const struct import_user *u, const struct import_folder *f, const char *text)
+{
+	struct buffer line = { 0 }, name = { 0 };
+
+	buffer_addf(&line, "%s: %s", f->shown, text);
+	buffer_add_str(&name, u->account->shown);
+	replace_control_characters(&line);
+	replace_control_characters(&name);
+	if (u->job->out == NULL)
+		import_output_add_common(buffer_bytes(&name), buffer_bytes(&line));
+	buffer_fini(&line);
+	buffer_fini(&name);
+}
+
 void import_count(struct import_user *u, enum import_count what, uint64_t n)
 {
 	u->counts[what] += n;

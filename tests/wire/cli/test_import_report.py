@@ -61,6 +61,17 @@ def test_an_interrupted_run_keeps_its_lines(site, number):
     assert kept.count(f"{b}: INBOX: FAILED") == 1 and kept.count(f"{c}: 1 copied") == 1
 
 
+def test_a_virtual_folder_is_named_once_for_all_users(site):
+    site.old.capabilities, site.old.own_namespaces = "URL-PARTIAL", '("Virtual/" "/")("Old/" "/")'
+    for name, folders in site.old.users.items():
+        folders["INBOX"].quirks = {}
+        folders |= {"Virtual/All": Folder({1: name}), "Virtual/Flagged": Folder(), "Old/2020": Folder({1: "o"}), "Old/2021": Folder(), "Empty": Folder()}
+        folders["Virtual/All"].home = "INBOX"
+    assert [line.split(", and is")[0] for line in decisions_of(site.run(*site.words))] == [
+        f"{', '.join(site.names)}: Virtual/All: is a virtual folder",
+        f"{', '.join(site.names)}: Virtual/Flagged: may be a virtual folder, but is copied because it is empty: give --skip 'Virtual/Flagged' to leave it out"]
+
+
 def test_a_name_that_matches_no_folder_is_reported(site):
     a, _, c = site.names
     site.old.users[c] |= {"Virtual/All": Folder({1: "x"}), "Trash": Folder({1: "t"}), "Old": Folder({1: "o"}), "Old/2020": Folder({1: "o"})}

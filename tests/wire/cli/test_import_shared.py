@@ -6,7 +6,7 @@ import os
 import pytest
 
 from imap_source import SECRET, Folder, Source, mail
-from importing import Importer, write_cli_conf
+from importing import Importer, decisions_of, write_cli_conf
 from roost import PASSWORD, Murder, wait_for
 
 NUMBERS = itertools.count()
@@ -292,15 +292,79 @@ def test_a_users_folder_opens_only_to_the_members_whom_the_source_admits(team):
     team.copy(*everybody, "--check")
 
 
-def test_another_source_and_a_switched_reader_cause_no_closing(team):
+def test_another_source_causes_no_closing(team):
     public, here = Folder({1: "a"}), "Shared Folders/All"
     team.run("create", "all@" + team.domain, command="group")
     public.acl = f'anyone lrs $all@{team.domain} "" {team.ann} lrsa'
-    team.copy(team.eve, "--switch")
     team.share("Public/All", public, ann="lrsa")
     team.copy(team.ann, team.eve)
     team.copy(team.bob, team.add_user("zoe@" + team.domain))
-    assert team.rights(team.eve, here) == team.rights(team.bob, here) == "lrs"
+    assert team.rights(team.bob, here) == "lrs"
+
+
+@pytest.mark.parametrize("is_alone", [False, True], ids=["all", "only"])
+def test_a_new_folder_is_closed_to_a_switched_user_from_whom_the_source_hides_it(team, tmp_path, is_alone):
+    pay, group, here = Folder({1: "salaries"}), "temps@" + team.domain, "Shared Folders/Pay"
+    (tmp_path / "users").write_text(f"{team.ann}\n{team.bob}\n{team.eve}\n")
+    everybody = "--users", tmp_path / "users"
+    team.run("create", group, command="group")
+    team.copy(*everybody, "--switch")
+    pay.acl = f"anyone lrs -${group} lrs {team.ann} lrsa"
+    team.share("Public/Pay", pay, ann="lrsa", bob="lrs")
+    said = team.copy(*everybody, *(("--only", team.ann) if is_alone else ()))
+    assert any("closed" in line for line in decisions_of(said)) and team.rights(team.eve, here) == ""
+    team.copy(*everybody)
+    assert (team.rights(team.bob, here), team.rights(team.eve, here)) == ("lrs", "")
+    team.copy(*everybody, "--check")
+
+    assert team.client("admin").deleteacl(f"Pay@{team.domain}", "-" + team.eve)[0] == "OK"
+    team.copy(*everybody)
+    assert team.rights(team.eve, here) == "lrs"
+    said = team.copy(*everybody, "--check", status=1)
+    assert "1 different" in said and any(line.startswith(f"{team.eve}: {here}: the user can read it") for line in decisions_of(said))
+
+
+def test_what_is_shared_after_the_switch_stays(team):
+    inbox, staff, friends = team.old.users[team.ann]["INBOX"], "staff@" + team.domain, "friends@" + team.domain
+    everybody = team.ann, team.bob, team.eve
+    team.copy(*everybody)
+    team.run("create", staff, team.bob, command="group")
+    team.run("create", friends, team.ann, command="group")
+    inbox.acl = f"${staff} lr"
+    team.share(f"Shared/{team.ann}", inbox, bob="lr")
+    team.copy(*everybody)
+    team.copy(team.bob, team.eve, "--switch")
+    team.run("add", staff, team.eve, command="group")
+    assert team.client(team.bob).setacl("INBOX", "group:" + friends, "lr")[0] == "OK"
+    inbox.acl += " anyone l"
+    team.copy(*everybody)
+    wait_for(lambda: team.rights(team.eve, "Other Users/ann") == team.rights(team.ann, "Other Users/bob") == "lr", "both can read")
+    team.copy(team.ann, "--check")
+    assert "can read it in Roost, but not at the source" in team.copy(team.eve, "--check", status=1)
+
+
+def test_a_users_folder_keeps_the_denial_of_a_group(team):
+    inbox, staff, temps, here = team.old.users[team.ann]["INBOX"], "staff@" + team.domain, "temps@" + team.domain, "Other Users/ann"
+    everybody = team.ann, team.bob, team.eve
+    team.copy(*everybody)
+    team.run("create", staff, *everybody, command="group")
+    inbox.acl = f"${staff} lrs -${temps} lrs"
+    team.share(f"Shared/{team.ann}", inbox, bob="lrs")
+    assert any("run `roost group create`" in line for line in decisions_of(team.copy(*everybody, status=1)))
+
+    assert team.client(team.ann).setacl("INBOX", "group:" + staff, "lrs")[0] == "OK"
+    wait_for(lambda: team.rights(team.eve, here) == "lrs", "the members are known")
+    assert any("can read it in Roost" in line for line in decisions_of(team.copy(team.eve, "--check", status=1)))
+    assert any("none at the source, lrs in Roost" in line for line in decisions_of(team.copy(team.ann, "--check", status=1)))
+
+    team.run("create", temps, team.ann, team.eve, command="group")
+    assert any("the owner is in that group" in line for line in decisions_of(team.copy(team.ann)))
+    assert "r" in team.rights(team.ann, "INBOX")
+    team.run("remove", temps, team.ann, command="group")
+    team.copy(*everybody)
+    assert (team.rights(team.bob, here), team.rights(team.eve, here)) == ("lrs", "") and "r" in team.rights(team.ann, "INBOX")
+    assert f"-group:{temps}".encode() in team.client(team.ann).getacl("INBOX")[1][0]
+    team.copy(*everybody, "--switch")
 
 
 def test_compare_finds_the_state_of_a_user_of_the_default_domain(team, tmp_path):

@@ -1,7 +1,8 @@
 /* import_closing.c - sets and removes closings, and predicts whom an ACL would admit.
  *
  * A shared folder is imported after all users have listed their folders, so its readers are known. A user's own folder
- * is imported before that. It is closed to the members of its groups, and each real reader's step opens it again. */
+ * is imported before that. It is closed to the members of its groups, and each real reader's step opens it again.
+ * So do the later runs of those whom --only leaves out. A switched user never loses what they can already read. */
 #include "import_closing.h"
 
 #include <stdio.h>
@@ -18,13 +19,18 @@
 /* Guards what this file looks up about the job's accounts. */
 static pthread_mutex_t grantees_lock = PTHREAD_MUTEX_INITIALIZER;
 
+/* What the groups of an ACL give and take away, by the id of the account. */
+struct member_rights {
+	struct map granted, denied;
+};
+
 struct admission {
 	struct import_user *user;
 	const struct import_rights *source;
-	struct map present;  /* the ACL in Roost, like the entries of struct import_rights */
-	struct map granted;  /* the rights that groups give, by the id of the account */
-	struct map denied;   /* those that they take away */
+	struct map present; /* the ACL in Roost, like the entries of struct import_rights */
+	struct member_rights by_source, by_present;
 	struct map admitted; /* the accounts that get a closing, by their names in the report */
+	bool has_omitted;    /* the users whom --only leaves out may get closings too */
 	bool is_changed;     /* the entries for groups and `anyone` are not in Roost yet */
 };
 
@@ -140,34 +146,73 @@ static bool look_up_grantee(struct registry_txn *t, const struct config *config,
 
 /* Groups in LDAP or groups_file have no members here. That closes the folder to more users, or leaves it to their own
  * steps. */
+static void read_member_rights(struct registry_txn *t, const struct config *config, const struct map *entries,
+                               struct member_rights *members)
+{
+	MAP_EACH (entry, entries) {
+		struct group_rights g = { entry.key.p[0] == '-' ? &members->denied : &members->granted,
+			                  import_rights_in(entry.value) };
+		const struct bytes name = bytes_from(entry.key, bytes_find(entry.key, ':') + 1);
+
+		if (acl_is_group(entry.key))
+			group_each_member(t, group_find(t, config, name), add_member_rights, &g);
+	}
+}
+
+static size_t count_candidates(const struct admission *d)
+{
+	return d->user->job->account_count + (d->has_omitted ? d->user->job->omitted_count : 0);
+}
+
+static struct import_account *candidate_at(const struct import_job *j, size_t i)
+{
+	return i < j->account_count ? &j->accounts[i] : &j->omitted[i - j->account_count];
+}
+
+static bool is_omitted(const struct import_account *account)
+{
+	return account->old_name == NULL;
+}
+
 static bool read_group_members(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct admission *d = arg;
 	const struct import_job *j = d->user->job;
 
-	MAP_EACH (entry, &d->source->entries) {
-		struct group_rights g = { entry.key.p[0] == '-' ? &d->denied : &d->granted,
-			                  import_rights_in(entry.value) };
-		const struct bytes name = bytes_from(entry.key, bytes_find(entry.key, ':') + 1);
+	read_member_rights(t, j->config, &d->source->entries, &d->by_source);
+	if (d->is_changed)
+		read_member_rights(t, j->config, &d->present, &d->by_present);
+	for (size_t i = 0; i < count_candidates(d); i++) {
+		struct import_account *account = candidate_at(j, i);
 
-		if (acl_is_group(entry.key))
-			group_each_member(t, group_find(t, j->config, name), add_member_rights, &g);
-	}
-	for (size_t i = 0; i < j->account_count; i++) {
-		if (!j->accounts[i].grantee.is_known && !look_up_grantee(t, j->config, &j->accounts[i], why))
+		if (!account->grantee.is_known && !look_up_grantee(t, j->config, account, why))
 			return false;
 	}
 	return !registry_has_failed(t, why);
 }
 
+/* The rights that ACCOUNT has through the groups and `anyone` among ENTRIES. */
+static acl_rights_t rights_among_many(const struct map *entries, const struct member_rights *members,
+                                      const struct import_account *account)
+{
+	const struct bytes id = bytes_of(account->grantee.id);
+	const acl_rights_t granted = rights_under(entries, BYTES_LIT("anyone")) | rights_under(&members->granted, id);
+	const acl_rights_t denied = rights_under(entries, BYTES_LIT("-anyone")) | rights_under(&members->denied, id);
+
+	return granted & ~denied;
+}
+
 static bool is_admitted_by_others(const struct admission *d, const struct import_account *account)
 {
-	const struct map *entries = &d->source->entries;
-	const struct bytes id = bytes_of(account->grantee.id);
-	const acl_rights_t granted = rights_under(entries, BYTES_LIT("anyone")) | rights_under(&d->granted, id);
-	const acl_rights_t denied = rights_under(entries, BYTES_LIT("-anyone")) | rights_under(&d->denied, id);
+	return (rights_among_many(&d->source->entries, &d->by_source, account) & LISTED_RIGHTS) == LISTED_RIGHTS;
+}
 
-	return (granted & ~denied & LISTED_RIGHTS) == LISTED_RIGHTS;
+/* Whether it is this run that would let ACCOUNT read the folder. */
+static bool is_newly_admitted(const struct admission *d, const struct import_account *account)
+{
+	const acl_rights_t own = rights_under(&d->present, plain_identifier(d->user, bytes_of(account->new_name)));
+
+	return d->is_changed && ((own | rights_among_many(&d->present, &d->by_present, account)) & ACL_READ) == 0;
 }
 
 static bool is_in_reach(const struct import_user *u, const struct import_account *account)
@@ -183,7 +228,9 @@ static bool needs_closing(const struct admission *d, const struct import_account
 {
 	struct import_user *u = d->user;
 
-	if (account->grantee.is_switched || !is_in_reach(u, account) || !is_admitted_by_others(d, account))
+	if (!is_in_reach(u, account) || !is_admitted_by_others(d, account))
+		return false;
+	if ((account->grantee.is_switched || is_omitted(account)) && !is_newly_admitted(d, account))
 		return false;
 	/* The folders of a user who has failed are not known. */
 	if (!d->is_changed && !account->reads_others && account->counts[IMPORT_PROBLEMS] > 0)
@@ -206,8 +253,8 @@ static void find_admitted(struct admission *d)
 		if ((import_rights_in(entry.value) & ACL_READ) != 0)
 			(void)map_put(&decided, plain_identifier(u, bytes_from(entry.key, entry.key.p[0] == '-')), u);
 	}
-	for (size_t i = 0; i < u->job->account_count; i++) {
-		struct import_account *account = &u->job->accounts[i];
+	for (size_t i = 0; i < count_candidates(d); i++) {
+		struct import_account *account = candidate_at(u->job, i);
 
 		if (needs_closing(d, account, &decided))
 			(void)map_put(&d->admitted, bytes_of(account->new_name), account);
@@ -218,6 +265,59 @@ static void find_admitted(struct admission *d)
 static bool is_for_many(struct bytes identifier)
 {
 	return acl_is_group(identifier) || bytes_equal_str(identifier, "anyone");
+}
+
+/* Whether the members of a group decide who reads the folder. */
+static bool depends_on_members(const struct map *entries)
+{
+	const bool is_public = (rights_under(entries, BYTES_LIT("anyone")) & LISTED_RIGHTS) == LISTED_RIGHTS;
+
+	MAP_EACH (entry, entries) {
+		const bool is_denial = entry.key.p[0] == '-';
+
+		if (acl_is_group(entry.key) && (import_rights_in(entry.value) & LISTED_RIGHTS) != 0 &&
+		    (is_denial || !is_public))
+			return true;
+	}
+	return false;
+}
+
+/* An unswitched user's own step can still close the folder. Only those of a share are known not to be readers. */
+static void leave_to_own_steps(struct admission *d, bool is_share)
+{
+	MAP_EACH (entry, &d->admitted) {
+		const struct import_account *account = entry.value;
+
+		if (!account->grantee.is_switched && (!is_share || is_omitted(account)))
+			(void)map_take(&d->admitted, entry.key);
+	}
+}
+
+static void report_closings(struct admission *d, const struct import_folder *f)
+{
+	struct import_user *u = d->user;
+	struct map hidden = { 0 }, pending = { 0 };
+	bool has_switched = false;
+
+	MAP_EACH (entry, &d->admitted) {
+		const struct import_account *account = entry.value;
+
+		(void)map_put(u->account->share == NULL || is_omitted(account) ? &pending : &hidden, entry.key, u);
+		has_switched |= account->grantee.is_switched && is_omitted(account);
+	}
+	if (hidden.n > 0)
+		import_decision(
+			u, f,
+			"is closed in Roost to these users, because the source does not show it to them; check the members of its groups: %s",
+			import_report_names(&u->arena, &hidden));
+	if (pending.n > 0)
+		import_note(u, f, "opens to each of these users only if the source shows it to them: %s",
+		            import_report_names(&u->arena, &pending));
+	if (has_switched)
+		import_decision(
+			u, f, "is still closed to switched users who may be its readers: import again without --only");
+	map_fini(&hidden);
+	map_fini(&pending);
 }
 
 static bool close_to_admitted(struct admission *d, const struct import_folder *f)
@@ -236,33 +336,31 @@ static bool close_to_admitted(struct admission *d, const struct import_folder *f
 	}
 	if (!is_share && !d->is_changed)
 		return true;
+	d->has_omitted = d->is_changed && depends_on_members(&d->source->entries);
+	if (count_candidates(d) < 2)
+		return true;
 	(void)pthread_mutex_lock(&grantees_lock);
 	ok = registry_remote_try(u->job->config, read_group_members, d, &u->why);
 	if (ok)
 		find_admitted(d);
 	(void)pthread_mutex_unlock(&grantees_lock);
+	if (d->admitted.n > MAX_CLOSINGS)
+		leave_to_own_steps(d, is_share);
 	if (!ok || d->admitted.n == 0)
 		return ok;
 	if (d->admitted.n > MAX_CLOSINGS && !is_share)
-		return true; /* most of them are real readers, and the steps of the others close it */
+		return true; /* most of them are real readers, and a check finds the others */
 	if (d->admitted.n > MAX_CLOSINGS)
 		return fault_set(
 			&u->why, FAULT_LIMIT,
-			"its rights are not imported, because they would admit %zu users from whom the source hides "
-			"it (limit: %d): correct its groups or its rights, or use --skip",
+			"its rights are not imported, because they would admit %zu users from whom the source may "
+			"hide it (limit: %d): correct its groups or its rights, or use --skip",
 			d->admitted.n, MAX_CLOSINGS);
 	MAP_EACH (entry, &d->admitted) {
 		if (!write_closing(d, f, ((const struct import_account *)entry.value)->new_name, true))
 			return false;
 	}
-	if (is_share)
-		import_decision(
-			u, f,
-			"is closed in Roost to these users, because the source does not show it to them; check the members of its groups: %s",
-			import_report_names(&u->arena, &d->admitted));
-	else
-		import_note(u, f, "opens to each of these users only if the source shows it to them: %s",
-		            import_report_names(&u->arena, &d->admitted));
+	report_closings(d, f);
 	return true;
 }
 
@@ -270,23 +368,26 @@ bool import_closing_prepare(struct import_user *u, const struct import_folder *f
 {
 	const bool is_share = u->account->share != NULL;
 	struct admission d = { .user = u, .source = source };
-	bool has_group = false, ok;
+	bool has_group = false, is_public, ok;
 
-	if (u->job->source->has_keys || u->job->account_count < 2 || !f->is_here)
+	if (u->job->source->has_keys || u->job->account_count + u->job->omitted_count < 2 || !f->is_here)
 		return true;
 	/* After the switch, only a new shared folder gets the source's rights. */
-	if (u->is_switched && !(is_share && f->is_new))
+	if (u->is_switched && !u->is_checking && !(is_share && f->is_new))
 		return true;
 	MAP_EACH (entry, &source->entries)
 		has_group |= acl_is_group(entry.key);
-	if (has_group)
+	is_public = is_share && map_get(&source->entries, BYTES_LIT("anyone")) != NULL;
+	if (has_group || (is_public && u->is_checking))
 		import_groups_note_imported(u, f);
-	if (u->is_checking || !(has_group || (is_share && map_get(&source->entries, BYTES_LIT("anyone")) != NULL)))
+	if (u->is_checking || !(has_group || is_public))
 		return true;
 	ok = close_to_admitted(&d, f);
 	map_fini(&d.present);
-	map_fini(&d.granted);
-	map_fini(&d.denied);
+	map_fini(&d.by_source.granted);
+	map_fini(&d.by_source.denied);
+	map_fini(&d.by_present.granted);
+	map_fini(&d.by_present.denied);
 	map_fini(&d.admitted);
 	return ok;
 }

@@ -14,7 +14,7 @@
 
 /* The rights of a denial without those that a closing has added. */
 acl_rights_t import_closing_strip(acl_rights_t denied);
-/* Before the ACL SOURCE is applied to U's folder F: close it to the run's other users whom it might admit wrongly. */
+/* Before the ACL SOURCE is applied to U's folder F: close it to the list's other users whom it might admit wrongly. */
 bool import_closing_prepare(struct import_user *u, const struct import_folder *f, const struct import_rights *source);
 /* Close F, which belongs to others, to U; or undo that, if it was done. */
 bool import_closing_set(struct import_user *u, const struct import_folder *f, bool is_closed);

@@ -10,6 +10,7 @@
 #include "import_wishes.h"
 
 #define FOREIGN_TABLE "foreign"
+#define EXPOSURE_ADVICE "unless that is intended, correct the members of its groups, or use `roost acl set --deny`"
 #define COMPARED_RIGHTS (ACL_ALL & ~(ACL_POST | ACL_ANNOTATE))
 
 struct reader_walk {
@@ -270,7 +271,7 @@ static bool carry_folder(struct reader_walk *w, struct import_folder *f)
 	else if ((rights & ACL_READ) == 0 && !u->is_switched)
 		return fault_set(
 			&u->why, FAULT_CLIENT,
-			"the user cannot read it in Roost: check the members of its groups, and `roost acl list`");
+			"the user cannot read it in Roost: check the report's other lines about this folder, the members of its groups, and `roost acl list`");
 	return (rights & (ACL_READ | ACL_SEEN)) != (ACL_READ | ACL_SEEN) || carry_seen(u, f);
 }
 
@@ -283,12 +284,13 @@ static bool check_ended_access(struct reader_walk *w, struct import_folder *f, b
 	if (!visit_folder(w, f) || (f->is_here && u->is_in_roost && !read_rights_here(u, f, &rights)))
 		return false;
 	*is_ended_r = (rights & ACL_READ) == 0;
-	if (*is_ended_r || u->is_switched)
+	if (*is_ended_r || (u->is_switched && !u->is_checking))
 		return true;
 	if (may_close(u, rights))
 		return close_to_reader(w, f);
 	if (u->is_checking)
-		import_difference(u, f, "the user cannot read it at the source any more, but can in Roost");
+		import_exposure(u, f,
+		                "the user cannot read it at the source any more, but can in Roost: " EXPOSURE_ADVICE);
 	else
 		import_note(u, f, "the user cannot read it at the source any more, but can in Roost");
 	return true;
@@ -323,7 +325,7 @@ static bool check_group_folder(struct reader_walk *w, struct import_folder *f)
 {
 	struct import_user *u = w->user;
 	acl_rights_t rights = 0;
-	bool is_imported;
+	bool is_compared, is_imported;
 
 	if (!visit_folder(w, f) || (f->is_here && !read_rights_here(u, f, &rights)))
 		return false;
@@ -331,12 +333,14 @@ static bool check_group_folder(struct reader_walk *w, struct import_folder *f)
 		return true;
 	if (!u->is_checking)
 		return !may_close(u, rights) || close_to_reader(w, f);
+	if (!import_groups_follows_source(u, f, &is_compared))
+		return false;
+	if (!is_compared)
+		return true;
 	if (!connect_as_admin(w) || !import_push_has_made(u, f, &is_imported))
 		return false;
 	if (is_imported)
-		import_difference(
-			u, f,
-			"the user can read it in Roost, but not at the source: correct the members of its groups");
+		import_exposure(u, f, "the user can read it in Roost, but not at the source: " EXPOSURE_ADVICE);
 	return true;
 }
 

@@ -349,6 +349,51 @@ static void withhold_rights(struct source_acl *acl, acl_rights_t rights, bool sp
 	map_fini(&before);
 }
 
+static bool is_granted_to_a_user(const struct source_acl *acl, acl_rights_t rights)
+{
+	for (const struct source_entry *e = acl->entries; e < acl->entries + acl->count; e++) {
+		if (e->class == GRANTEE_USER && !e->is_denial && (e->rights & rights) != 0)
+			return true;
+	}
+	return false;
+}
+
+/* A denial in Roost also applies to the folder's owner, and overrides the entries of users. The result is NULL if E's
+ * grantees can be denied these RIGHTS in a user's folder, and otherwise what the operator can do. */
+static const char *remedy_for_denial(const struct source_acl *acl, const struct source_entry *e, acl_rights_t rights)
+{
+	if (e->class == GRANTEE_USER)
+		return NULL;
+	if (e->class <= GRANTEE_AUTHENTICATED)
+		return "at the source, remove that entry and narrow the others";
+	if (!e->is_denial && rank_of(e) == GRANTEE_GROUP && is_granted_to_a_user(acl, rights))
+		return "at the source, replace that group's entry with the same entry for each member who has none";
+	switch (acl->user->job->find_membership(acl->user, e->name)) {
+	case IMPORT_NO_MEMBER:
+		return NULL;
+	case IMPORT_MEMBER:
+		return "the owner is in that group, so at the source, replace its entry with the same entry for each other member";
+	case IMPORT_GROUP_UNKNOWN:
+		break;
+	}
+	return "run `roost group create` with all its members, or at the source, replace its entry with the same entry for each member";
+}
+
+/* REMEDY may be NULL. */
+static void report_withheld(struct source_acl *acl, const struct source_entry *e, acl_rights_t rights,
+                            const char *remedy)
+{
+	const char *text = arena_printf(&acl->arena,
+	                                "others lose the rights %s, because Roost cannot deny them only to %.*s",
+	                                import_rights_letters(&acl->arena, rights),
+	                                BYTES_FMT(e->name.n > 0 ? e->name : BYTES_LIT("anyone")));
+
+	if (remedy != NULL && !acl->user->is_switched)
+		import_decision(acl->user, acl->folder, "%s: %s; then import again", text, remedy);
+	else
+		import_note(acl->user, acl->folder, "%s", text);
+}
+
 static void translate_entries(struct source_acl *acl, bool overrides)
 {
 	const unsigned lowest = overrides ? lowest_effective_rank(acl) : 0;
@@ -359,22 +404,20 @@ static void translate_entries(struct source_acl *acl, bool overrides)
 		const acl_rights_t granted = !e->is_denial && rank_of(e) >= lowest ? e->rights : 0;
 		const char *who = granted != 0 || denied != 0 ? identifier_in_roost(acl, e) : NULL;
 		const bool spares_users = who == NULL || (!e->is_denial && rank_of(e) == GRANTEE_GROUP);
-		/* In Roost, these would also apply to the owner. */
-		const bool would_hit_owner = overrides && !acl->user->is_shared && e->class != GRANTEE_USER;
+		const char *remedy = NULL;
 
 		if (who != NULL)
 			add_rights(acl->result, who, granted);
 		if (denied == 0)
 			continue;
-		if (who != NULL && !would_hit_owner) {
+		if (who != NULL && overrides && !acl->user->is_shared)
+			remedy = remedy_for_denial(acl, e, denied);
+		if (who != NULL && remedy == NULL) {
 			add_rights(acl->result, arena_printf(&acl->arena, "-%s", who), denied);
 			continue;
 		}
 		*(spares_users ? &from_groups : &from_all) |= denied;
-		import_note(acl->user, acl->folder,
-		            "others lose the rights %s, because Roost cannot deny them only to %.*s",
-		            import_rights_letters(&acl->arena, denied),
-		            BYTES_FMT(e->name.n > 0 ? e->name : BYTES_LIT("anyone")));
+		report_withheld(acl, e, denied, remedy);
 	}
 	withhold_rights(acl, from_groups, true);
 	withhold_rights(acl, from_all, false);

@@ -110,21 +110,42 @@ static bool is_unwanted_right(const struct import_wishes *w, struct bytes undo, 
 	return present->kind != WISH_SETTING && map_get(&w->wanted, undo) == NULL && !is_kept_setting(w, undo);
 }
 
+static bool has_right_to_read(const struct import_wish *wish)
+{
+	return wish != NULL && strchr(wish->value, 'r') != NULL;
+}
+
+/* One of SOURCE and PRESENT may be NULL. After the switch, an entry in Roost is its owner's choice. */
+static void report_unequal_wish(struct import_user *u, const struct import_wish *source,
+                                const struct import_wish *present)
+{
+	const struct import_wish *wish = source != NULL ? source : present;
+	const char *text = arena_printf(&u->arena, "%s: %s at the source, %s in Roost", wish->subject,
+	                                source != NULL ? source->value : "none",
+	                                present != NULL ? present->value : "none");
+	bool exposes = false;
+
+	if (wish->kind == WISH_GRANT)
+		exposes = has_right_to_read(present) && !has_right_to_read(source);
+	else if (wish->kind == WISH_DENIAL)
+		exposes = has_right_to_read(source) && !has_right_to_read(present);
+	if (exposes && !u->is_switched)
+		import_exposure(u, wish->folder, text);
+	else
+		import_difference(u, wish->folder, "%s", text);
+}
+
 static void compare_wishes(struct import_wishes *w)
 {
 	MAP_EACH (entry, &w->wanted) {
 		const struct import_wish *wish = entry.value, *present = map_get(&w->present, entry.key);
 
 		if (present == NULL || strcmp(present->value, wish->value) != 0)
-			import_difference(w->user, wish->folder, "%s: %s at the source, %s in Roost", wish->subject,
-			                  wish->value, present != NULL ? present->value : "none");
+			report_unequal_wish(w->user, wish, present);
 	}
 	MAP_EACH (entry, &w->present) {
-		const struct import_wish *present = entry.value;
-
-		if (is_unwanted_right(w, entry.key, present))
-			import_difference(w->user, present->folder, "%s: none at the source, %s in Roost",
-			                  present->subject, present->value);
+		if (is_unwanted_right(w, entry.key, entry.value))
+			report_unequal_wish(w->user, NULL, entry.value);
 	}
 }
 

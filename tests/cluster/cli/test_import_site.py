@@ -355,11 +355,13 @@ def test_changing_sides_names_the_forwarding_to_decide(old):
         old.roost("domain create %")
         old.users("zed", "mary", "ann", "bob", "own")
         move("zed mary ann bob", "")
-        old.run("zed@% zed@%, mary@%\nann@% team@%\nteam@% mary@%, own@%\nbob@% own@%, mary@far.example\n")
+        virtual = "zed@% zed@%, mary@%\nann@% team@%\nteam@% mary@%, own@%\nbob@% own@%, mary@far.example\n"
+        old.run(virtual)
         assert move("zed mary bob", "--check") == []
         assert_lines(move("zed", "--check"), "zed@%: " + hidden)
         assert_lines(move("zed ann bob", "--switch"), "zed@%: " + hidden, "ann@%: " + hidden, "bob@%: Roost now forwards to own@%, mary@far.example, without")
         old.roost("user forward ann@% --off")
         assert move("ann", "--switch") == move("mary", "--switch") == []
+        assert_lines(old.decisions(virtual), "differs 2 ann@% in Postfix: mary@%, own@%; in Roost: ann@%")
         assert_lines(move("mary", "--switch-back"), "zed@%: " + hidden)
         assert_lines(move("zed", "--switch-back"), "zed@%: the old server must forward again to mary@%, with a copy")

@@ -198,7 +198,7 @@ static const struct registry_rules *find_purge_step(uint64_t position)
 static void strip_account(struct registry_txn *t, struct account *a)
 {
 	static const char kept[] = "name state server partition generation created disabled room hidden "
-	                           "switched login_file line_removed";
+				   "switched login_file line_removed";
 	json_t *record = account_edit(t, a), *value;
 	const char *field;
 	void *next;

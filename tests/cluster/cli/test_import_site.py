@@ -365,3 +365,17 @@ def test_changing_sides_names_the_forwarding_to_decide(old):
         assert_lines(old.decisions(virtual), "differs 2 ann@% in Postfix: mary@%, own@%; in Roost: ann@%")
         assert_lines(move("mary", "--switch-back"), "zed@%: " + hidden)
         assert_lines(move("zed", "--switch-back"), "zed@%: the old server must forward again to mary@%, with a copy")
+
+
+@pytest.mark.parametrize("name", ["j.doe@example.org", "J.Roe@%"])
+def test_a_deletion_holds_for_a_name_with_a_domain(old, name):
+    old.roost("domain create %")
+    passwd = old.write("passwd", name + ":{PLAIN}secret1234\n")
+    old.roost(f"user import-logins {passwd}")
+    for words in "switch", "delete":
+        old.roost(f"user {words} {name}")
+    assert "was deleted in Roost" in old.roost(f"user import-logins {passwd}")
+    old.roost(f"user create {name} --no-password")
+    assert "another account has the name" in old.roost(f"user import-logins {passwd}")
+    (old.folder / "mail/cur").mkdir(parents=True)
+    assert "another account has the name" in old.roost(f"import {name} --maildir {old.folder}/mail --state {old.folder}/state", status=1)

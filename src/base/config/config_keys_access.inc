@@ -15,7 +15,7 @@
 	{ "admins", "MBFT", CONFIG_WORDS, NULL, 0, 0, NULL, KEY_RELOAD | KEY_NAME_LIST,
 	  "Users with all rights. With virtdomains, user@domain administers only that domain, unless it is defaultdomain" },
 	{ "refuse_digest_passwords", "FT", CONFIG_SWITCH, "no", 0, 0, NULL, KEY_RELOAD,
-	  "`roost user create --csv` and the API refuse an administrator's new password for a user if it [looks like a hexadecimal digest](logins.md#password-hashes)" },
+	  "The API and `roost user create --csv` refuse an administrator's new password for a user if it [looks like a hexadecimal digest](logins.md#password-hashes)" },
 	{ "domain_admins_keep_names", "BFT", CONFIG_SWITCH, "no", 0, 0, NULL, KEY_RELOAD,
 	  "In IMAP, [a domain's administrator](../domains.md#appoint-an-administrator) has the same mailbox names as other users. Otherwise `Sent` means a shared folder for them, as in Cyrus" },
 	{ "lmtp_admins", "MBFT", CONFIG_WORDS, NULL, 0, 0, NULL, KEY_RELOAD | KEY_NAME_LIST,

@@ -113,7 +113,7 @@ const struct cli_command roost_import_site = {
 	               "Postfix, also in a dry run. They are listed as DIFFERS, and do not change the exit status.\n"
 	               "\n"
 	               "The default queries fit PostfixAdmin. An empty QUERY is skipped.",
-	.example = "roost import-site --virtual virtual --users passwd --postconf main.cf --dry-run\n"
+	.example = "roost import-site --virtual virtual --users passwd --postconf main.cf\n"
 	           "roost import-site --dkim /etc/opendkim/keys\n"
 	           "roost import-site --sql postfixadmin.conf",
 	.manual = "reference/import.md",

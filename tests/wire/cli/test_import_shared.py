@@ -324,6 +324,29 @@ def test_a_new_folder_is_closed_to_a_switched_user_from_whom_the_source_hides_it
     assert "1 different" in said and any(line.startswith(f"{team.eve}: {here}: the user can read it") for line in decisions_of(said))
 
 
+@pytest.fixture
+def team_with_groups_file(tmp_path):
+    m = Murder(backends={"backenda": ["backenda1"]}, limits=DOMAINS | {"groups_file": tmp_path / "groups"}, site=False)
+    domain = "outside.example"
+    (tmp_path / "groups").write_text(f"clerks@{domain}: bob@{domain} eve@{domain}\n")
+    write_cli_conf(m.start())
+    t = Team(m, tmp_path)
+    t.ann, t.bob, t.eve = (t.add_user(f"{name}@{domain}") for name in ("ann", "bob", "eve"))
+    yield t
+    t.old.close()
+    m.stop()
+
+
+def test_a_switched_member_of_an_external_group_gets_no_hidden_folder(team_with_groups_file):
+    team, pay = team_with_groups_file, Folder({1: "salaries"})
+    everybody = team.ann, team.bob, team.eve
+    team.copy(*everybody, "--switch")
+    pay.acl = f"$clerks@outside.example lrs {team.ann} lrsa"
+    team.share("Public/Pay", pay, ann="lrsa", bob="lrs")
+    team.copy(*everybody)
+    assert [team.rights(user, "Shared Folders/Pay") for user in everybody] == ["lrsa", "lrs", ""]
+
+
 def test_what_is_shared_after_the_switch_stays(team):
     inbox, staff, friends = team.old.users[team.ann]["INBOX"], "staff@" + team.domain, "friends@" + team.domain
     everybody = team.ann, team.bob, team.eve

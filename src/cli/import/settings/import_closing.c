@@ -22,6 +22,7 @@ static pthread_mutex_t grantees_lock = PTHREAD_MUTEX_INITIALIZER;
 /* What the groups of an ACL give and take away, by the id of the account. */
 struct member_rights {
 	struct map granted, denied;
+	acl_rights_t of_unknown; /* granted to groups in LDAP or groups_file, whose members are not known here */
 };
 
 struct admission {
@@ -144,8 +145,6 @@ static bool look_up_grantee(struct registry_txn *t, const struct config *config,
 	return true;
 }
 
-/* Groups in LDAP or groups_file have no members here. That closes the folder to more users, or leaves it to their own
- * steps. */
 static void read_member_rights(struct registry_txn *t, const struct config *config, const struct map *entries,
                                struct member_rights *members)
 {
@@ -153,9 +152,12 @@ static void read_member_rights(struct registry_txn *t, const struct config *conf
 		struct group_rights g = { entry.key.p[0] == '-' ? &members->denied : &members->granted,
 			                  import_rights_in(entry.value) };
 		const struct bytes name = bytes_from(entry.key, bytes_find(entry.key, ':') + 1);
+		const json_t *group = acl_is_group(entry.key) ? group_find(t, config, name) : NULL;
 
-		if (acl_is_group(entry.key))
-			group_each_member(t, group_find(t, config, name), add_member_rights, &g);
+		if (group != NULL)
+			group_each_member(t, group, add_member_rights, &g);
+		else if (acl_is_group(entry.key) && entry.key.p[0] != '-')
+			members->of_unknown |= g.rights;
 	}
 }
 
@@ -191,7 +193,8 @@ static bool read_group_members(void *arg, struct registry_txn *t, struct fault *
 	return !registry_has_failed(t, why);
 }
 
-/* The rights that ACCOUNT has through the groups and `anyone` among ENTRIES. */
+/* The rights that ACCOUNT has through the groups and `anyone` among ENTRIES. Unknown members are left to their own
+ * steps, but that of a switched user closes nothing, so they count as a member. */
 static acl_rights_t rights_among_many(const struct map *entries, const struct member_rights *members,
                                       const struct import_account *account)
 {
@@ -199,7 +202,7 @@ static acl_rights_t rights_among_many(const struct map *entries, const struct me
 	const acl_rights_t granted = rights_under(entries, BYTES_LIT("anyone")) | rights_under(&members->granted, id);
 	const acl_rights_t denied = rights_under(entries, BYTES_LIT("-anyone")) | rights_under(&members->denied, id);
 
-	return granted & ~denied;
+	return (granted | (account->grantee.is_switched ? members->of_unknown : 0)) & ~denied;
 }
 
 static bool is_admitted_by_others(const struct admission *d, const struct import_account *account)
@@ -260,6 +263,15 @@ static void find_admitted(struct admission *d)
 			(void)map_put(&d->admitted, bytes_of(account->new_name), account);
 	}
 	map_fini(&decided);
+}
+
+/* There are too many users who might be members. */
+static void find_known_members(struct admission *d, const struct import_folder *f)
+{
+	d->by_source.of_unknown = 0;
+	map_fini(&d->admitted);
+	find_admitted(d);
+	import_decision(d->user, f, "has a group whose members are not known: run --check to find wrong readers");
 }
 
 static bool is_for_many(struct bytes identifier)
@@ -343,6 +355,8 @@ static bool close_to_admitted(struct admission *d, const struct import_folder *f
 	ok = registry_remote_try(u->job->config, read_group_members, d, &u->why);
 	if (ok)
 		find_admitted(d);
+	if (d->admitted.n > MAX_CLOSINGS && d->by_source.of_unknown != 0)
+		find_known_members(d, f);
 	(void)pthread_mutex_unlock(&grantees_lock);
 	if (d->admitted.n > MAX_CLOSINGS)
 		leave_to_own_steps(d, is_share);

@@ -245,6 +245,7 @@ LOCAL = {
     "It connects to a server that the operator names": "sieve audit, user compare",
     "It completes a restore, which has made all tokens expire": "adopt-storage",
     "It replaces the last step of an import": "user switch",
+    "It moves a murder into the site, with steps at Cyrus in between": "cyrus admit, cyrus move, cyrus end",
     "It vouches for the clock of this host": "clock confirm",
     "It vouches for the files of the hosts": "config confirm",
     "It vouches for the software of the hosts": "crash retry",

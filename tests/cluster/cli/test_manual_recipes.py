@@ -118,12 +118,14 @@ def test_the_files_for_a_cyrus_cluster_are_accepted(tmp_path):
     """These files do not come from setup."""
     host = new_site(tmp_path, "--writers", "1")
     roles = {"mupdate.conf": "mupdate", "follow.conf": "mupdate", "backend.conf": "backend", "frontend.conf": "frontend"}
-    for block in (block for page in CYRUS_PAGES for block in BLOCKS[page]):
+    for block in (block for page in (*CYRUS_PAGES, "reference/cyrus-by-hand.md") for block in configuration_blocks(page)):
+        if "imapd.conf" in block.files:  # Cyrus's file, which tests/site tries
+            continue
         [name] = block.files
         path = host.root / name
         path.touch()
         add_settings(path, with_local_paths(host, "".join(block.settings.values())).replace("192.0.2.", "127.0.0."), block.settings)
-        host.roost("config", "check", path, "--role", roles[name])
+        host.roost("config", "check", path, *(() if name == "admin.conf" else ("--role", roles[name])))
 
 
 def reload_daemons(host):

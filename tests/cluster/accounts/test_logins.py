@@ -106,7 +106,7 @@ def test_a_password_in_the_file_changes_at_one_frontend_only(m):
 def test_a_password_in_the_cluster_holds_everywhere(m):
     counts = import_lines(m, file_lines(m, "gina", "admin", "frontend", "backenda"))
     assert {n["user"] for n in counts.pop("notes")} == {"admin", "frontend", "backenda"}
-    assert counts == {"problems": [], "imported": 1, "updated": 0, "kept": 0, "privileged": 3, "external": 0, "failed": 0}
+    assert counts == {"problems": [], "imported": 1, "updated": 0, "kept": 0, "privileged": 3, "external": 0, "failed": 0, "disabled": 0, "missing": []}
     assert results(m, "gina") == {"ok"}
     assert "in the cluster" in user(m, "passwd", "GINA", text="new password", at=m.frontends[0]).stderr
     expect(m, "gina", PASSWORD, "no")

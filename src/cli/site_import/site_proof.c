@@ -227,7 +227,7 @@ static struct comparison *new_comparison(const struct postfix_table *table, cons
 	const char *local = arena_printf(run->arena, "%.*s%s", (int)(at - old->text), old->text, extension);
 	struct comparison *c = arena_alloc(run->arena, sizeof(*c));
 
-	*c = (struct comparison){ .roost = { run, arena_printf(run->arena, "%s%s", local, at) },
+	*c = (struct comparison){ .roost = { .run = run, .address = arena_printf(run->arena, "%s%s", local, at) },
 		                  .old = old,
 		                  .extension = extension,
 		                  .plain = plain };

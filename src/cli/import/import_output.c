@@ -212,7 +212,9 @@ static void add_line(struct report_section *s, bool is_urgent, struct bytes line
 void import_output_add(const struct import_account *account, enum import_line kind, struct bytes line)
 {
 	(void)pthread_mutex_lock(&report_lock);
-	if (kind == IMPORT_LINE_DECISION)
+	if (report.job == NULL)
+		(void)printf("%.*s\n", BYTES_FMT(line));
+	else if (kind == IMPORT_LINE_DECISION)
 		add_decision(account, line);
 	else
 		add_line(section_of(account), kind == IMPORT_LINE_URGENT, line);

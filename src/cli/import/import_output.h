@@ -11,7 +11,8 @@ enum import_line {
 	IMPORT_LINE_DECISION, /* it is printed once, at the end */
 };
 
-/* Main thread, before the work. From now on SIGINT, SIGTERM and SIGHUP print all lines before they end the process. */
+/* Main thread, before the work. From now on SIGINT, SIGTERM and SIGHUP print all lines before they end the process.
+ * Without this call, import_output_add() prints each line immediately. */
 void import_output_begin(const struct import_job *j);
 /* LINE has no line break, and is copied. ACCOUNT is NULL for a decision about the complete run. */
 void import_output_add(const struct import_account *account, enum import_line kind, struct bytes line);

@@ -68,7 +68,9 @@ def test_it_goes_word_for_word(cyrus_cluster, tmp_path):
                    "127.0.0.1:3906": f"127.0.0.1:{free_port()}", "127.0.0.1:8081": f"127.0.0.1:{free_port()}",
                    "mupdate_port: 3905": f"mupdate_port: {m.mupdate_port}", "192.0.2.10": "127.0.0.1",
                    "/etc/roost": f"{tmp_path}/etc", "/var/lib/roost": f"{tmp_path}/lib", "/var/tmp": str(tmp_path),
-                   "the password of frontend": PASSWORD})
+                   "the password of frontend": PASSWORD, "systemctl disable --now cyrus-imapd\n": "",
+                   # The page's variant for a backend whose account has another name.
+                   "servers: backenda backendb": "servers: backendb\nmembers-backenda: backenda1=backenda1", "add backenda": "add backenda1"})
     for path in ("etc", "lib"):
         (tmp_path / path).mkdir()
     configs = {name: page.block("configdirectory", word) for name, word in (

@@ -138,7 +138,7 @@ def addresses_of(names):
 
 
 @pytest.mark.parametrize("layout", LAYOUTS[::2], ids=["virtual", "system"])
-def test_a_usual_table_is_the_same_and_nothing_is_named(m, folder, layout):
+def test_a_usual_table_is_the_same_and_only_a_lost_detail_is_named(m, folder, layout):
     virtual = f"""@{TWIN} @{SECOND}
         info@{MAIN} ann@localhost
         sales@{MAIN} bob@{HOST}, team@{SECOND}, office@far.example
@@ -154,7 +154,8 @@ def test_a_usual_table_is_the_same_and_nothing_is_named(m, folder, layout):
     before, after, report, planned = compare(m, folder, layout, virtual, "postmaster: root\nroot: ann\n", addresses_of(names), PLAIN_USERS)
     assert before[f"info@{MAIN}"] == [f"ann@{MAIN}"] and before[f"noreply@{MAIN}"] == ["discarded"] and before[PARTNERS[0]] == PARTNERS[:3]
     assert after == before
-    assert (report["failed"], report["decisions"], planned["decisions"]) == (0, [], [])
+    assert report["failed"] == 0
+    assert [d["subject"] for d in report["decisions"]] == [d["subject"] for d in planned["decisions"]] == ["shop@example.com"]
     assert report["outside_domains"] == [{"domain": "far.example"}]
 
 

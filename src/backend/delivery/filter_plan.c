@@ -250,12 +250,8 @@ static bool returns_message(const struct outbox_job *job)
  * delivery share an id. */
 static struct bytes fallback_of_job(struct filter *f, struct bytes job_id, size_t count)
 {
-	if (jobs_name_delivery(f) && f->delivery->op_id.n > 0) {
-		const struct bytes delivery = filter_hex(&f->scratch, f->delivery->op_id);
-
-		return bytes_of(
-			arena_printf(&f->scratch, XFILE_DELIVERY "%.*s.%.*s", BYTES_FMT(job_id), BYTES_FMT(delivery)));
-	}
+	if (jobs_name_delivery(f) && f->delivery->op_id.n > 0)
+		return outbox_file_delivery_id(&f->scratch, job_id, filter_hex(&f->scratch, f->delivery->op_id));
 	return count > 1 && f->delivery != NULL ? filter_delivery_id(f) : BYTES_NONE;
 }
 

@@ -86,6 +86,11 @@ static struct bytes part_of_xfile_id(struct bytes id, unsigned index)
 	return bytes_cut(&id, '.');
 }
 
+struct bytes outbox_file_delivery_id(struct arena *a, struct bytes job, struct bytes delivery)
+{
+	return bytes_of(arena_printf(a, XFILE_DELIVERY "%.*s.%.*s", BYTES_FMT(job), BYTES_FMT(delivery)));
+}
+
 /* Empty: ID is malformed. */
 static struct bytes op_id_of_filing(struct bytes id, struct arena *a)
 {

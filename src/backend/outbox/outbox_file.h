@@ -25,5 +25,7 @@ struct bytes outbox_file_inbox(const struct backend *b, struct bytes user, struc
 struct mail_user outbox_file_user(struct backend *b, struct bytes user);
 /* Give T those of FLAGS, which are separated by blanks and borrowed, that RIGHTS allow. */
 void outbox_file_flags(struct append_target *t, struct bytes flags, acl_rights_t rights, struct arena *a);
+/* The id, in A, of a filing by JOB that knows its DELIVERY, which is in hexadecimal. */
+struct bytes outbox_file_delivery_id(struct arena *a, struct bytes job, struct bytes delivery);
 
 #endif

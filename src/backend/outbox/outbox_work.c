@@ -177,7 +177,7 @@ static struct bytes id_of_filing(struct job_work *w)
 		return w->job.fallback;
 	if (w->job.delivery.n == 0)
 		return bytes_of(w->at->id);
-	return bytes_of(arena_printf(&w->arena, XFILE_DELIVERY "%s.%.*s", w->at->id, BYTES_FMT(w->job.delivery)));
+	return outbox_file_delivery_id(&w->arena, bytes_of(w->at->id), w->job.delivery);
 }
 
 static enum attempt attempt_filing(struct job_work *w)
